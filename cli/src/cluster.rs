@@ -20,7 +20,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::agent_status::Feature;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
@@ -47,6 +47,7 @@ use crate::model::app::{self, App};
 use crate::model::history::{check_name, complete};
 use crate::model::pod;
 use crate::model::problems::Operator;
+use crate::model::versions::update_advice;
 use crate::user_request::{self, UserRequest};
 
 /// Timeout for the answer of an agent. The API server itself waits for 30 seconds.
@@ -315,8 +316,7 @@ impl Cluster {
         let mut agents = BTreeMap::new();
         for (name, answer) in answers {
             match answer {
-                Ok(mut status) => {
-                    cabloy_crds::former::name_missing_features(&mut status);
+                Ok(status) => {
                     agents.insert(name, status);
                 }
                 Err(message) => {
@@ -339,6 +339,7 @@ impl Cluster {
     ) -> Result<(), Failure> {
         for _ in 0..MAX_EDITS {
             let resource = self.resource().await?;
+            self.check_leader(&resource).await?;
             let edit = user_request::edit(&resource, &make(&resource), Timestamp::now())?;
             // The resource version prevents overwriting the request of another user.
             let patch = json!({ "metadata": {
@@ -363,6 +364,25 @@ impl Cluster {
         Err(Failure::Cluster(
             "others keep changing the resource: try again".into(),
         ))
+    }
+
+    /// Fails while an agent leads that is older than the last release.
+    async fn check_leader(&self, resource: &CabloyCluster) -> Result<(), Failure> {
+        // The status says whether any pod has such an agent, which spares each other request a call to the leader.
+        let has_old_agent = resource
+            .status
+            .iter()
+            .flat_map(|status| &status.problems)
+            .any(|finding| finding.kind() == ProblemKind::OutdatedLeader);
+        if !has_old_agent {
+            return Ok(());
+        }
+        let app = self.read(resource, 1).await?;
+        let Some(cause) = app.unsupported_leader() else {
+            return Ok(());
+        };
+        let advice = update_advice(resource, &app);
+        Err(anyhow::anyhow!("{cause}, so nothing was changed: to update it, {advice}").into())
     }
 
     /// Returns the name of the user, as the API server knows it.
@@ -393,11 +413,11 @@ impl Cluster {
         if !read.as_ref().is_ok_and(|history| !history.rows.is_empty()) {
             check_name(resource, app, name)?;
         }
-        let completed = |name: &str, read| match read {
-            Err(why) if app.warning_if_unsupported(Feature::History).is_none() => Err(
-                Failure::Cluster(format!("the history cannot be read: {why}")),
-            ),
-            read => Ok(complete(app, name, read)),
+        let completed = |name: &str, read: Result<History, String>| match read {
+            Ok(history) => Ok(complete(app, name, Ok(history))),
+            Err(why) => Err(Failure::Cluster(format!(
+                "the history cannot be read: {why}"
+            ))),
         };
         let mut history = completed(name, read)?;
         for shard in app.shards(name).unwrap_or_default() {

@@ -224,7 +224,7 @@ impl Collector<'_> {
         let findings = &self.app.diagnosis;
         let is_reported = |kind, path: Option<&str>| {
             findings.iter().any(|finding| {
-                finding.kind() == kind && (path.is_none() || finding.location() == path)
+                finding.kind() == kind && (path.is_none() || finding.path.as_deref() == path)
             })
         };
         let note = |text| self.about_pod(Topic::Detail, pod, text);

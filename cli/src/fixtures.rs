@@ -89,7 +89,7 @@ pub fn leader() -> AgentStatus {
         "deadline": "2026-12-17T02:20:00Z", "trigger": "zhen.20261217T021500Z" }]);
 
     serde_json::from_value(json!({
-        "version": "0.1.0",
+        "version": "0.6.0",
         "pod": "shop-web-7d9c6-k2xq4",
         "ready": true,
         "draining": false,
@@ -171,7 +171,7 @@ pub fn loaded() -> App {
         { "reason": "RoleUnreachable", "path": "redis-io:6379", "message": refused },
     ]);
     leader.redis_servers = serde_json::from_value(servers).unwrap();
-    leader.more_problems = serde_json::from_value(problems).unwrap();
+    leader.problems = serde_json::from_value(problems).unwrap();
     let mut shop = shop(&json!({}));
     shop.status.as_mut().unwrap().conditions[2].reason = "RedisFull".into();
     let agents = BTreeMap::from([(leader.pod.clone(), leader)]);

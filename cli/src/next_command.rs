@@ -71,7 +71,7 @@ pub fn page_of(app: &App, finding: &Finding) -> Option<Page> {
         }
         Some(task) => Some(Page::Activity(task.clone())),
         None if finding.pod.is_some() => Some(Page::Pods),
-        None => Page::of_problem(kind, finding.location()),
+        None => Page::of_problem(kind, finding.path.as_deref()),
     }
 }
 
@@ -83,7 +83,7 @@ pub fn text_of(finding: &Finding, cluster: &ClusterArgs) -> String {
 /// Returns the text of a problem. The command in the description of a pod gets the user's context.
 pub fn text_in(texts: &Texts, finding: &Finding, cluster: &ClusterArgs) -> String {
     let text = finding.text(texts);
-    match finding.pod_command() {
+    match finding.command.as_deref() {
         Some(command) => text.replacen(command, &with_context(command, cluster), 1),
         None => text,
     }

@@ -151,7 +151,7 @@ pub fn edit(
             (request.annotation(), append(cluster, request, now))
         }
         UserRequest::Suspend(Names::All, _) => {
-            // Operators of earlier releases refuse the second part, and list no native schedule.
+            // An app without native schedules needs no second part.
             let has_native = known.iter().any(|name| is_native(name))
                 || parts(cluster.annotations(), SUSPEND).any(is_native);
             let mut wildcards = vec![ALL.to_owned()];

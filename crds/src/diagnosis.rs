@@ -10,7 +10,6 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::former;
 use crate::model::problem::{Advice, ConditionType, Layer, ProblemKind, Severity, Trait};
 use crate::model::task_id::TaskId;
 use crate::reports::agent_status::{AgentStatus, ElectionStatus, Problem};
@@ -62,23 +61,6 @@ impl Finding {
     #[must_use]
     pub fn kind(&self) -> ProblemKind {
         ProblemKind::named(&self.reason).unwrap_or(ProblemKind::Other)
-    }
-
-    /// Returns `path`, also if an earlier operator has written the finding.
-    #[must_use]
-    pub fn location(&self) -> Option<&str> {
-        self.path
-            .as_deref()
-            .or_else(|| former::path_in(&self.message))
-    }
-
-    /// Returns `command`, also if an earlier operator has written the finding.
-    #[must_use]
-    pub fn pod_command(&self) -> Option<&str> {
-        self.pod.as_ref()?;
-        self.command
-            .as_deref()
-            .or_else(|| former::command_in(&self.message))
     }
 
     /// Returns whether it is only information.
@@ -508,22 +490,5 @@ mod tests {
         );
         assert_eq!(arguments(TickOverdue, "pay"), None);
         assert_eq!(Finding::new(TickFailed, "").log_arguments(), None);
-    }
-
-    #[test]
-    fn a_field_counts_before_the_message_of_an_earlier_operator() {
-        let message = "redis:6379: down; its log: kubectl logs web-0 --namespace my-shop; refused";
-        let mut finding = Finding::new(ProblemKind::AppUnhealthy, message);
-        assert_eq!(finding.pod_command(), None);
-
-        finding.pod = Some("web-0".into());
-        assert_eq!(finding.location(), Some("redis:6379"));
-        let command = "kubectl logs web-0 --namespace my-shop";
-        assert_eq!(finding.pod_command(), Some(command));
-
-        finding.path = Some("a path".into());
-        finding.command = Some("a command".into());
-        assert_eq!(finding.location(), Some("a path"));
-        assert_eq!(finding.pod_command(), Some("a command"));
     }
 }

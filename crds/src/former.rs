@@ -1,113 +1,13 @@
-//! Compatibility with earlier releases. No other file of this crate knows their formats.
-//!
-//! Resources and files of 0.1.0-alpha.1 (format 1) are translated when they are read. Agents and operators of
-//! 0.1.0-alpha.2 run beside new ones, so reports are translated in both directions.
+//! Reads the resources and files that release 0.1.0-alpha.1 has stored (format 1). No other file of this crate knows
+//! that format.
 
-mod messages;
-mod outdated_agents;
-
-use std::collections::BTreeMap;
-
-use jiff::Timestamp;
 use serde::de::Error as _;
 use serde_json::{Value, json};
 
-pub(crate) use self::messages::{command_in, path_in};
-pub use self::messages::{
-    is_missing_program, reason_of_failed_startup, split_edit, split_stored_error,
-};
-pub use self::outdated_agents::name_missing_features;
 #[cfg(feature = "crd")]
 pub use self::resource::{Former, task_text};
 #[cfg(feature = "crd")]
 pub(crate) use self::resource::{add_to_schema, deserialize_last_result, upgrade};
-use crate::model::problem::ProblemKind;
-use crate::model::task_id::TaskId;
-use crate::reports::agent_status::{AgentStatus, Problem, ScheduleStatus};
-
-/// Returns whether an agent is of 0.1.0-alpha.2 or earlier.
-#[must_use]
-pub fn is_before_alpha_3(agent: &AgentStatus) -> bool {
-    agent.version == "0.1.0" && agent.features.is_empty()
-}
-
-/// Returns the release of an agent. Three releases report the version 0.1.0.
-#[must_use]
-pub fn release_of(agent: &AgentStatus) -> &str {
-    match agent.version.as_str() {
-        "0.1.0" if is_before_alpha_3(agent) => "0.1.0-alpha.2 or earlier",
-        "0.1.0" => "0.1.0-alpha.3",
-        version => version,
-    }
-}
-
-/// Returns the kind under which `/status` lists a problem of a schedule. Operators of 0.1.0-alpha.2 know only these.
-#[must_use]
-pub fn reported_kind(kind: ProblemKind) -> ProblemKind {
-    match kind {
-        ProblemKind::TicksMissed => ProblemKind::TickFailed,
-        ProblemKind::RunSilent
-        | ProblemKind::TickOverdue
-        | ProblemKind::ClockAhead
-        | ProblemKind::NotReported => ProblemKind::TickUnknown,
-        kind => kind,
-    }
-}
-
-/// Divides the problems of the leader's duties into `problems` and `moreProblems` of `/status`. An operator of
-/// 0.1.0-alpha.2 refuses the whole status if the first list has a kind that it does not know.
-#[must_use]
-pub fn split_duty_problems(problems: Vec<Problem>) -> (Vec<Problem>, Vec<Problem>) {
-    problems.into_iter().partition(|problem| {
-        matches!(
-            problem.reason,
-            ProblemKind::NotGuarded | ProblemKind::NotTakenOver
-        )
-    })
-}
-
-/// Returns the leader's reports by the name of the schedule. Agents of 0.1.0-alpha.2 name disabled schedules only in
-/// their problems.
-#[must_use]
-pub fn reports(leader: &AgentStatus) -> BTreeMap<&str, ScheduleStatus> {
-    let mut reports: BTreeMap<_, _> = leader
-        .all_schedules()
-        .map(|report| (report.name.as_str(), report.clone()))
-        .collect();
-    for problem in leader
-        .problems
-        .iter()
-        .filter(|problem| problem.reason == ProblemKind::ScheduleDisabled)
-    {
-        let task = problem.path.as_deref().and_then(TaskId::from_path);
-        if let Some(report) = task.and_then(|task| reports.get_mut(&*task.to_string())) {
-            report.disabled = true;
-        }
-    }
-    reports
-}
-
-/// Returns the tick that a leader of 0.1.0-alpha.2 has missed, if no run has finished since. Such a leader only counts
-/// missed ticks. So `suspect` comes from the stored status: the tick that was next before the count rose.
-pub(crate) fn missed_tick(report: &ScheduleStatus, suspect: Timestamp) -> Option<Timestamp> {
-    let has_run = report.last_result().is_some_and(|last| last.at > suspect);
-    (report.missed_ticks.is_empty() && !has_run).then_some(suspect)
-}
-
-/// Returns the report behind a status that an operator of 0.1.0-alpha.2 wrote. It has the last result, but no state.
-#[cfg(feature = "crd")]
-pub(crate) fn report(
-    next_tick: Option<&str>,
-    paused: Option<bool>,
-    last: Option<crate::reports::agent_status::FinishedRun>,
-) -> ScheduleStatus {
-    ScheduleStatus {
-        next: next_tick.and_then(|next| next.parse().ok()),
-        paused: paused == Some(true),
-        results: last.into_iter().collect(),
-        ..ScheduleStatus::default()
-    }
-}
 
 /// Field of format 1 that has another name now.
 struct Rename {
@@ -565,7 +465,6 @@ mod resource {
 #[cfg(test)]
 mod tests {
     mod fields;
-    mod reports;
 
     use super::*;
     use crate::CabloyClusterSpec;

@@ -1,9 +1,9 @@
 //! Concepts that resource, files and reports share.
 
+pub mod agent_version;
 pub mod condition;
 pub mod enums;
 pub mod failed_ticks;
-pub mod feature;
 pub mod finished_run;
 pub mod lost_pod;
 pub mod names;

@@ -5,6 +5,8 @@ pub mod agent_status;
 pub mod history;
 pub mod job_causes;
 pub mod job_report;
+mod last_release;
+pub mod lists;
 pub mod queue_report;
 pub mod redis_load;
 pub mod termination;

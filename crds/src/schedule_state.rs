@@ -12,7 +12,6 @@ use jiff::Timestamp;
 
 pub use self::overdue::{STORED_AGE, TOLERANCE, is_ahead};
 use self::overdue::{overdue, timing_problem};
-use crate::former;
 use crate::model::lost_pod::LostPod;
 use crate::model::problem::ProblemKind;
 use crate::model::task_id::is_native;
@@ -168,8 +167,6 @@ pub struct Stored {
     pub evaluation: Evaluation,
     /// Next tick at that time.
     pub next: Option<Timestamp>,
-    /// Number of missed ticks at that time.
-    pub missed: u64,
 }
 
 /// Everything that an observer knows about a schedule.
@@ -201,11 +198,7 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
     // If a leader reports, the schedule counts as suspended only after that leader has stopped it.
     let is_stopped = match report {
         None => is_suspended,
-        Some(report) => match &report.requests {
-            Some(requests) => requests.suspended,
-            // Agents before 0.2.0 report no requests. Their suspended schedules have no next tick.
-            None => is_suspended && report.next.is_none(),
-        },
+        Some(report) => report.is_suspended(),
     };
     if is_stopped {
         return Evaluation::plain(Health::Suspended);
@@ -216,7 +209,7 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
     }
 
     match (report, stored) {
-        (Some(report), stored) => evaluate_with_report(name, report, stored.as_ref(), now),
+        (Some(report), _) => evaluate_with_report(name, report, now),
         (None, Some(stored)) => evaluate_stored(name, stored, now),
         (None, None) => not_reported(name),
     }
@@ -225,10 +218,10 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
 /// Decides the state of a schedule by the leader's report alone.
 #[must_use]
 pub fn evaluate_report(report: &ScheduleStatus, now: Timestamp) -> Evaluation {
-    match &report.requests {
-        Some(requests) if requests.suspended => Evaluation::plain(Health::Suspended),
-        _ => evaluate_with_report(&report.name, report, None, now),
+    if report.is_suspended() {
+        return Evaluation::plain(Health::Suspended);
     }
+    evaluate_with_report(&report.name, report, now)
 }
 
 /// Describes an attempt whose agent has stopped sending heartbeats.
@@ -266,12 +259,7 @@ fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> Evaluation {
 }
 
 /// Evaluates the leader's report. The first problem that applies decides the state.
-fn evaluate_with_report(
-    name: &str,
-    report: &ScheduleStatus,
-    stored: Option<&Stored>,
-    now: Timestamp,
-) -> Evaluation {
+fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> Evaluation {
     if let Some(run) = report.runs.iter().find(|run| run.silent) {
         let lost_pod = run.lost_pod();
         let silence = describe_silence(lost_pod.as_ref(), run.deadline);
@@ -290,7 +278,7 @@ fn evaluate_with_report(
     if let Some(evaluation) = timing_problem(name, report, now) {
         return evaluation;
     }
-    if let Some(tick) = missed_tick(report, stored).filter(|tick| *tick <= now) {
+    if let Some(tick) = missed_tick(report).filter(|tick| *tick <= now) {
         let message = format!("{name} missed its tick of {tick}: no agent could start it in time");
         return Evaluation {
             tick: Some(tick),
@@ -301,7 +289,7 @@ fn evaluate_with_report(
 }
 
 /// Evaluates a report without regard to the time.
-pub(crate) fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
+fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
     if let Some(stopped) = stopped(name, report) {
         return stopped;
     }
@@ -368,29 +356,17 @@ fn stopped(name: &str, report: &ScheduleStatus) -> Option<Evaluation> {
 }
 
 /// Returns the latest missed tick, unless a run has succeeded or failed since.
-fn missed_tick(report: &ScheduleStatus, stored: Option<&Stored>) -> Option<Timestamp> {
-    if let Some(missed) = report.missed_ticks.first() {
-        let has_failed = report.last_result().is_some_and(FinishedRun::has_failed);
-        // The counts show what came later. Times cannot, because a clock may have been wrong.
-        let has_failed_since = has_failed && report.failed > missed.failed;
-        let has_succeeded_since = report.done != missed.done;
-        let is_dismissed = Some(missed.last) <= report.dismissed;
-        if has_succeeded_since || has_failed_since || is_dismissed {
-            return None;
-        }
-        return Some(missed.last);
-    }
-
-    // A leader of 0.1.0-alpha.2 only counts missed ticks. The stored status shows which tick it was.
-    let stored = stored?;
-    let suspect = if report.missed > stored.missed {
-        stored.next?
-    } else if stored.evaluation.health == Health::Missed && report.missed > 0 {
-        stored.evaluation.tick?
-    } else {
+fn missed_tick(report: &ScheduleStatus) -> Option<Timestamp> {
+    let missed = report.missed_ticks.first()?;
+    let has_failed = report.last_result().is_some_and(FinishedRun::has_failed);
+    // The counts show what came later. Times cannot, because a clock may have been wrong.
+    let has_failed_since = has_failed && report.failed > missed.failed;
+    let has_succeeded_since = report.done != missed.done;
+    let is_dismissed = Some(missed.last) <= report.dismissed;
+    if has_succeeded_since || has_failed_since || is_dismissed {
         return None;
-    };
-    former::missed_tick(report, suspect)
+    }
+    Some(missed.last)
 }
 
 /// Evaluates a schedule whose last run did not succeed.

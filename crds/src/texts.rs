@@ -286,7 +286,6 @@ texts! {
     error: "Error", "错误";
     jobs: "Jobs", "作业数";
     errors_of_all: "Errors of all {0} jobs", "全部 {0} 个作业的错误";
-    errors_of_newest: "Errors of the newest {0} of {1} jobs", "{1} 个作业中最新 {0} 个的错误";
     errors_of_sample: "Errors of all {1} jobs, estimated from {0}", "全部 {1} 个作业的错误，根据其中 {0} 个估算";
     listed_jobs: "{0} of {1} failed jobs", "{1} 个失败作业中的 {0} 个";
     module: "Module", "模块";
@@ -294,9 +293,6 @@ texts! {
     added: "Added", "入队时间";
     stack: "Stack", "堆栈";
     no_stack: "Redis has no stack for this job.", "Redis 中没有该作业的堆栈。";
-    no_details: "Agents of an earlier release do not report the stack: update them with kubectl \
-        rollout restart.",
-        "旧版本的 Agent 不报告堆栈：请用 kubectl rollout restart 更新它们。";
     data: "Data", "数据";
     no_data: "The job has no data.", "该作业没有数据。";
     data_is_cut: "Only the first {0} KiB of the job are shown.", "仅显示该作业的前 {0} KiB。";

@@ -10,7 +10,7 @@ pub struct Member {
     pub pod: String,
     /// UID of the pod.
     pub uid: String,
-    /// Kubernetes node of the pod. It is empty outside Kubernetes, and for agents up to 0.2.0.
+    /// Kubernetes node of the pod. It is empty outside Kubernetes.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,
     /// Name of the pod's workload. It may be empty outside Kubernetes.
@@ -20,7 +20,9 @@ pub struct Member {
     /// Hash of the pod's revision.
     #[serde(default)]
     pub revision: String,
-    /// Whether the agent sends heartbeats for its long calls. Agents before 0.2.0 do not.
+    /// Whether the agent sends heartbeats for its long calls.
+    ///
+    /// Until 0.8: a leader of 0.6.0 expects none without this field.
     #[serde(rename = "shows_signs", default)]
     pub sends_heartbeats: bool,
 }

@@ -15,7 +15,7 @@ use std::{
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::switchover::{Delay, SwitchoverProgress};
 use cabloy_crds::{
-    agent_status::{AgentStatus, Feature, MAX_RESULTS, ScheduleStatus},
+    agent_status::{AgentStatus, MAX_RESULTS, ScheduleStatus},
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::CLUSTER_LABEL,
 };
@@ -331,8 +331,7 @@ where
         .collect()
         .await
         .map_err(PollError::Body)?;
-    let mut status: AgentStatus = serde_json::from_slice(&body.to_bytes())?;
-    cabloy_crds::former::name_missing_features(&mut status);
+    let status: AgentStatus = serde_json::from_slice(&body.to_bytes())?;
     if is_long && leading_token(&status).is_none() {
         return Err(PollError::TooLong);
     }
@@ -358,15 +357,10 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .startups
         .iter_mut()
         .for_each(|task| shorten(&mut task.message));
-    for problems in [&mut status.problems, &mut status.more_problems] {
-        problems.truncate(MAX_ITEMS);
-        for problem in problems {
-            shorten(&mut problem.message);
-        }
+    status.problems.truncate(MAX_ITEMS);
+    for problem in &mut status.problems {
+        shorten(&mut problem.message);
     }
-    status
-        .features
-        .retain(|feature| Feature::ALL.iter().any(|known| known.name() == feature));
     status.receivers.truncate(MAX_ITEMS);
     status
         .receivers
@@ -428,9 +422,9 @@ fn summarize_switchover(progress: &mut SwitchoverProgress) {
 
 /// Keeps only the runs, ticks and results that decide the state of a schedule.
 fn summarize_schedule(schedule: &mut ScheduleStatus) {
-    // Keeps one run: a silent one if there is any, or else one that a person has requested.
+    // Keeps one run: a silent one if there is any.
     let runs = &mut schedule.runs;
-    runs.sort_by_key(|run| (!run.silent, run.trigger.is_none() && run.backfill.is_none()));
+    runs.sort_by_key(|run| !run.silent);
     runs.truncate(1);
     schedule.missed_ticks.truncate(1);
     schedule.failed_ticks.ranges =
@@ -439,15 +433,7 @@ fn summarize_schedule(schedule: &mut ScheduleStatus) {
     // A cancelled run does not show whether the app works, so the newest result that was not cancelled stays too.
     let results = &mut schedule.results;
     let cancelled = results.iter().take_while(|run| run.is_cancelled()).count();
-    // Leaders of earlier releases show the progress of requests only in their runs and results.
-    let is_earlier_release = schedule.requests.is_none();
-    results.truncate(MAX_RESULTS);
-    let mut index = 0;
-    results.retain(|run| {
-        let is_needed = index <= cancelled || (is_earlier_release && run.is_manual());
-        index += 1;
-        is_needed
-    });
+    results.truncate(MAX_RESULTS.min(cancelled + 1));
 
     for result in results {
         shorten(&mut result.message);
@@ -518,35 +504,20 @@ mod tests {
         ));
     }
 
-    #[tokio::test]
-    async fn an_agent_that_is_too_old_for_a_command_does_not_blame_its_file() {
-        let problem = json!({"reason": "InvalidFile", "message": "unknown variant `command`"});
-        let status = AgentStatus {
-            version: "0.4.0".into(),
-            problems: vec![serde_json::from_value(problem).unwrap()],
-            ..AgentStatus::default()
-        };
-        let body = Full::new(serde_json::to_vec(&status).unwrap().into());
-        let status = summary(read(body).await.unwrap()).unwrap();
-        assert_eq!(status.problems[0].reason.as_str(), "OutdatedLeader");
-    }
-
     #[test]
-    fn long_texts_and_unknown_features_are_not_kept() {
+    fn long_texts_are_not_kept() {
         let long = "库".repeat(MAX_TEXT);
         let problem = json!({"reason": "NotDelivered", "message": long});
         let receiver = json!({"name": "ops", "type": "Slack", "error": long});
         let kept = summary(AgentStatus {
-            more_problems: vec![serde_json::from_value(problem).unwrap()],
+            problems: vec![serde_json::from_value(problem).unwrap()],
             receivers: vec![serde_json::from_value(receiver).unwrap()],
-            features: ["history", "other"].map(str::to_owned).into(),
             ..AgentStatus::default()
         })
         .unwrap();
         let shortened = "库".repeat(MAX_TEXT / 3);
-        assert_eq!(kept.more_problems[0].message, shortened);
+        assert_eq!(kept.problems[0].message, shortened);
         assert_eq!(kept.receivers[0].error, Some(shortened));
-        assert_eq!(kept.features, ["history".to_owned()].into());
     }
 
     #[test]

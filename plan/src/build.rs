@@ -42,6 +42,7 @@ pub use agent_resources::is_quota_used_up;
 pub use app_port::{UndeclaredPort, undeclared_ports};
 pub(crate) use boot_config_map::wanted_clients;
 pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
+pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};
@@ -195,7 +196,7 @@ pub fn build(
     }
     let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
     let boot = boot_config_map::boot(validated, fixed_prefixes.as_ref())?;
-    let switchovers = switchovers::plan(validated, &boot.clients, observed, settings);
+    let switchovers = switchovers::plan(validated, &boot.clients, observed);
     let moves = role_moves::plan(validated, observed, switchovers);
     let names = SecretNames::of(validated, observed);
     let file = match &validated.agent {

@@ -1,27 +1,18 @@
-//! Supports the stored formats and the agents of earlier releases. No other file of this crate knows them.
+//! Reads what earlier releases have stored in workloads and `ConfigMaps`. No other file of this crate knows their forms.
 
 use std::collections::BTreeSet;
 
 use crate::json::items_of;
 use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, Schedule},
-    agent_status::{AgentStatus, BootState, Problem, ScheduleStatus},
-    former::{is_before_alpha_3, is_format_1},
+    agent_config::{ClientEndpoint, Endpoint, Startup},
+    former::{is_format_1, task_text},
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
     redis_edit::RoleConnection,
-    request::{Receipt, Request},
+    resource::StartupTask,
 };
-use cabloy_engine::schedule::Timetable;
-use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
-
-/// Maximum time until kubelet has brought a request to the leader, and that has started it.
-const DELIVERY_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
-
-/// Default lease up to 0.1.0-alpha.2, in milliseconds.
-const LONG_TTL_MS: u64 = 10_000;
 
 /// Annotation of a pod template whose `preStop` hook was injected.
 const PAUSE: &str = "cabloy.io/pause";
@@ -50,12 +41,6 @@ pub(crate) fn fixed_prefixes(
         })
         .map(|connection| connection.role)
         .collect()
-}
-
-/// Returns whether agents with this image tag are of a release up to 0.2.0.
-pub(crate) fn knows_no_switchover(agent_version: &str) -> bool {
-    let version = agent_version.trim_start_matches('v');
-    version.starts_with("0.1.") || version.starts_with("0.2.")
 }
 
 /// Returns the claim that an earlier release has written as an annotation of the workload.
@@ -95,86 +80,21 @@ pub(crate) fn injected_fields(
     Some(fields)
 }
 
-/// Returns the former default lease while an agent of that time may run. Such an agent waits only a twentieth of the
-/// lease for Redis, so the short one would stop the schedules of an app whose Redis is distant.
-pub(crate) fn default_ttl_ms(
-    answers: &[Option<&AgentStatus>],
-    current_ttl_ms: Option<u64>,
-) -> Option<u64> {
-    let is_unknown = answers.is_empty() || answers.contains(&None);
-    let may_run = answers.iter().copied().flatten().any(is_before_alpha_3)
-        || (is_unknown && current_ttl_ms == Some(LONG_TTL_MS));
-    may_run.then_some(LONG_TTL_MS)
+/// Returns the texts of a startup task that earlier releases have hashed to name its revision.
+///
+/// Format 1 used other field names, and operators up to 0.2.0 hashed no rollout for the tag `latest`. A task that has
+/// run under such a name must not run again.
+pub(crate) fn task_texts(task: Option<&StartupTask>) -> serde_json::Result<Vec<String>> {
+    let mut texts = Vec::from_iter(task.map(task_text).transpose()?);
+    texts.push(serde_json::to_string(&task)?);
+    Ok(texts)
 }
 
-/// Returns whether an agent of 0.5.0 reports a migration by `fileVersion`. It does that only in a message.
-pub(crate) fn reports_migration(status: &AgentStatus) -> bool {
-    let migrates = |problem: &Problem| {
-        problem
-            .message
-            .starts_with("the app has been running startup a-version:")
+/// Returns whether a stored task has these settings. Files up to 0.5.0 lack `has_default_retry`, which is no edit.
+pub(crate) fn has_same_settings(stored: &Startup, task: &Startup) -> bool {
+    let stored = Startup {
+        has_default_retry: task.has_default_retry,
+        ..stored.clone()
     };
-    status.version == "0.5.0" && status.more_problems.iter().any(migrates)
-}
-
-/// Returns the progress of the app's start. Agents up to 0.5.0 report only its health.
-pub(crate) fn boot_state(status: &AgentStatus) -> BootState {
-    match status.boot {
-        Some(state) => state,
-        None if status.app.healthy => BootState::Done,
-        None => BootState::Starting,
-    }
-}
-
-/// Returns whether the last results show the end of a request. Leaders before 0.2.0 report nothing else.
-pub(crate) fn has_finished(
-    report: &ScheduleStatus,
-    request: &Request,
-    schedule: Option<&Schedule>,
-) -> bool {
-    report.results.iter().any(|run| match request {
-        Request::Trigger(_, id) => run.trigger.as_ref() == Some(id),
-        Request::Backfill(_, backfill) if run.backfill.as_ref() == Some(&backfill.id) => schedule
-            .and_then(|schedule| Timetable::new(schedule).ok())
-            .is_some_and(|table| table.ticks(run.tick, backfill.to).nth(1).is_none()),
-        _ => false,
-    })
-}
-
-/// Returns whether a leader before 0.2.0 should have started the request long ago, but reports no work on any request.
-pub(crate) fn has_no_trace(
-    report: &ScheduleStatus,
-    request: &Request,
-    receipt: &Receipt,
-    now: Timestamp,
-) -> bool {
-    let since = if receipt.inherited {
-        request.requested_at().unwrap_or_default()
-    } else {
-        receipt.accepted_at.unwrap_or(now)
-    };
-    let id = request.run().map(|(_, id)| id);
-    let mut runs = report.runs.iter();
-    let mut results = report.results.iter();
-    let has_activity = report.retry.is_some()
-        || runs.any(|run| run.trigger.is_some() || run.backfill.is_some())
-        || results.any(|run| run.backfill.as_deref() == id);
-    report.requests.is_none() && !has_activity && now.duration_since(since) > DELIVERY_TIMEOUT
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn agents_know_switchovers_from_release_0_3_0() {
-        for (tag, is_earlier) in [
-            ("0.1.0-alpha.2", true),
-            ("v0.2.0", true),
-            ("0.3.0", false),
-            ("0.10.0", false),
-        ] {
-            assert_eq!(knows_no_switchover(tag), is_earlier, "{tag}");
-        }
-    }
+    stored == *task
 }

@@ -33,8 +33,9 @@ mod workload;
 pub use build::{
     Blocked, BuildError, ChangedImage, DueStartup, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RUNNER,
     RoleMoves, Settings, SwitchoverReports, Switchovers, UndeclaredPort, WorkloadNotice,
-    WorkloadPlan, build, build_requests, changed_images, due_startups, is_quota_used_up, labels,
-    pods_in_the_way, pods_on_old_server, progress, refusal_hint, undeclared_ports,
+    WorkloadPlan, agent_update_advice, build, build_requests, changed_images, due_startups,
+    is_quota_used_up, labels, pods_in_the_way, pods_on_old_server, progress, refusal_hint,
+    undeclared_ports,
 };
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;

@@ -1,6 +1,6 @@
 //! Limits of size and depth. `docs/reference/limits.md` lists them.
 //!
-//! The limits refuse only a resource that release 0.1.0-alpha.2 could not run either. `validate/size.rs` warns earlier.
+//! A lower limit would refuse resources that users have stored. `validate/size.rs` warns earlier.
 
 use std::collections::BTreeMap;
 

@@ -217,7 +217,6 @@ impl ObservedState {
         status
             .problems
             .iter()
-            .chain(&status.more_problems)
             .find(|problem| problem.reason == kind)
             .map(|problem| problem.message.as_str())
     }

@@ -179,16 +179,9 @@ fn unready_for(pod: &Pod, agent: &AgentStatus, now: Timestamp) -> Option<SignedD
 fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> Option<PodFault> {
     let duration = unready_for(pod, agent, now)?;
     let mut unready = containers(pod).filter(|container| !container.ready);
-    // Agents up to 0.4.0 do not say since when they are ready.
-    let is_proved = duration
-        >= if agent.ready_since.is_some() {
-            PROBE_TIME
-        } else {
-            READINESS_TIME
-        };
     if let Some(warning) =
         unready.find_map(|container| events::warning_about(events, pod, container))
-        && is_proved
+        && duration >= PROBE_TIME
     {
         let mut cause = quote(None, warning.note.as_deref());
         // The rest would be the output of the probe's command, which may have secrets.

@@ -11,7 +11,6 @@ use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::task_id::{TaskId, TaskRevision};
 
-use crate::former;
 use crate::observed::{ObservedState, PollResult};
 use crate::validate::{CheckedRequests, ClusterRef};
 
@@ -143,7 +142,6 @@ fn accept(
         resource: identity.uid.clone(),
         accepted_at: inherited.map(|_| observed.at),
         shards: first.and_then(|schedule| shard_position(&schedule.name).1),
-        inherited: inherited.is_some(),
         ..Receipt::default()
     };
 
@@ -191,7 +189,7 @@ fn follow_runs(
     let has_finished = |report: &ScheduleStatus| match (&report.requests, request) {
         (Some(ids), Request::Trigger(..)) => ids.finished_triggers.contains(&id.to_owned()),
         (Some(ids), _) => ids.finished_backfills.contains(&id.to_owned()),
-        (None, _) => former::has_finished(report, request, schedule),
+        (None, _) => false,
     };
     let knows_native = observed
         .leader
@@ -207,8 +205,6 @@ fn follow_runs(
             receipt.finished_shards.insert(index);
         } else if receipt.accepted_at.is_some_and(|at| report.created > at) {
             return Err(Abandoned::StateLost);
-        } else if former::has_no_trace(report, request, receipt, observed.at) {
-            return Err(Abandoned::Unrecorded);
         }
     }
 

@@ -293,7 +293,6 @@ impl<A: App> Shop<A> {
 
     /// Returns the problems in the last answers of all agents.
     pub fn problems(&self) -> impl Iterator<Item = &Problem> {
-        self.agents()
-            .flat_map(|status| status.problems.iter().chain(&status.more_problems))
+        self.agents().flat_map(|status| status.problems.iter())
     }
 }

@@ -79,7 +79,6 @@ pub(crate) struct ProcessReport {
     /// Name in the app's Redis keys.
     pub app: Option<String>,
     pub started: bool,
-    /// Preloads up to 0.4.0 do not say.
     running: Option<RunningStartup>,
     failures: BTreeSet<StartupFailure>,
     /// Tenants that are unknown or disabled.
@@ -88,7 +87,7 @@ pub(crate) struct ProcessReport {
     /// What the preload cannot watch in this version of the framework.
     #[serde(rename = "missing")]
     pub unsupported: BTreeSet<String>,
-    /// What their lack means for the user. Preloads up to 0.2.0 do not say.
+    /// What their lack means for the user.
     pub lost_guarantees: Option<ForeignText<700>>,
     /// Number of processes that the app should have, if it does not replace one that dies.
     workers: Option<usize>,
@@ -97,17 +96,16 @@ pub(crate) struct ProcessReport {
     /// Names of those schedules.
     pub restored: BTreeSet<ForeignText>,
     pub missing_schedules: Vec<MissingSchedule>,
-    /// Whether the preload writes the schedules when the pod is ready. Preloads up to 0.3.0 leave that to the framework.
+    /// Whether the preload writes the schedules when the pod is ready.
     writes_schedules: bool,
     /// Names of all schedules of the app, if the preload writes them.
     pub schedules: Option<BTreeSet<String>>,
-    /// Digest of the options of each schedule, once the pod has been ready. Preloads up to 0.4.0 do not say.
+    /// Digest of the options of each schedule, once the pod has been ready.
     pub schedule_digests: Option<BTreeMap<String, String>>,
     /// New schedules that wait for the end of the rollout.
     pub waiting_schedules: BTreeSet<ForeignText>,
-    /// Names of the queues that it has opened. Empty if it has too many, or a preload up to 0.2.0.
+    /// Names of the queues that it has opened. Empty if it has too many.
     queues: Vec<String>,
-    /// Preloads up to 0.5.0 do not say.
     node_options: Option<NodeOptions>,
 }
 

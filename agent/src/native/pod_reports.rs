@@ -43,7 +43,7 @@ pub(crate) struct PodReport {
     failures: Vec<StartupFailure>,
     /// Whether a process has just added schedules that Redis had lost.
     restored: bool,
-    /// Names of those schedules. Agents up to 0.2.0 leave them out.
+    /// Names of those schedules.
     restored_schedules: BTreeSet<String>,
     /// New schedules that wait for the end of the rollout.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
@@ -197,7 +197,7 @@ impl PodReports {
         Ok(Self(reports))
     }
 
-    /// Returns whether each pod has stopped a schedule. Pods of earlier releases never do.
+    /// Returns whether each pod has stopped a schedule.
     pub(super) fn all_acknowledged_suspension(&self, name: &str) -> bool {
         !self.0.is_empty()
             && self

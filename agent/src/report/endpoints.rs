@@ -88,14 +88,12 @@ async fn started(State(overview): State<Arc<Overview>>, RawQuery(query): RawQuer
 
 /// Returns the reasons why a pod is not ready, one per line.
 fn not_ready_reasons(status: &AgentStatus) -> String {
-    let tests = status
-        .more_problems
-        .iter()
-        .filter(|problem| problem.reason == ProblemKind::RedisTestFailed);
     let problems = status
         .problems
         .iter()
-        .chain(tests)
+        .filter(|problem| {
+            problem.is_fault_of_pod() || problem.reason == ProblemKind::RedisTestFailed
+        })
         .map(|problem| format!("{}: {}\n", problem.reason, problem.message));
     let startups = status.startups.iter().map(|task| {
         format!(

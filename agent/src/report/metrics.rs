@@ -33,7 +33,6 @@ impl Overview {
         let mut reasons: Vec<_> = status
             .problems
             .iter()
-            .chain(&status.more_problems)
             .map(|problem| problem.reason)
             .filter(|reason| reason.source() != Source::Schedule)
             .collect();

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use cabloy_crds::agent_status::{Problem, ReceiverStatus, ScheduleStatus};
-use cabloy_crds::former::split_duty_problems;
 use cabloy_crds::schedule_state::{Evaluation, Place, evaluate_report};
 use cabloy_crds::termination::explain_run;
 use cabloy_engine::startup::RuntimeEnvironment;
@@ -40,26 +39,17 @@ impl Overview {
         }
     }
 
-    /// Returns the problems of the leader's duties, for `problems` and for `moreProblems` of `/status`.
-    pub(super) fn duty_problems(&self) -> (Vec<Problem>, Vec<Problem>) {
-        let guard = self.native.guard.get();
-        // Readers expect `NotGuarded` in the first list only if the guard itself has failed.
-        let (guard_problems, more_guard_problems) = match guard.findings.status {
-            Some(_) => (Vec::new(), guard.problems),
-            None => split_duty_problems(guard.problems),
-        };
-        let others = [
+    /// Returns the problems of the leader's duties.
+    pub(super) fn duty_problems(&self) -> Vec<Problem> {
+        [
+            self.native.guard.get().problems,
             self.roles.keyspaces.get().problems,
             self.notifications.get().problems,
             self.native.queues.get().problems,
             self.roles.redis_load.get().problems,
             self.native.takeover.get().problems,
-        ];
-        let (problems, more_problems) = split_duty_problems(others.concat());
-        (
-            [guard_problems, problems].concat(),
-            [more_guard_problems, more_problems].concat(),
-        )
+        ]
+        .concat()
     }
 
     /// Returns where the commands in this agent's advice act.

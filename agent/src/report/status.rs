@@ -9,10 +9,9 @@ mod problems;
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::{
-    AgentStatus, ConfigStatus, ElectionStatus, Feature, MasterStatus, NextMasters, Problem,
-    RevisionStatus, ScheduleStatus, SigningStatus,
+    AgentStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem, RevisionStatus,
+    ScheduleStatus, SigningStatus,
 };
-use cabloy_crds::former::reported_kind;
 use cabloy_crds::schedule_state::Place;
 use cabloy_crds::task_id::TaskId;
 
@@ -32,7 +31,6 @@ impl Overview {
             .map(|elector| self.election_status(&elector));
         let guard = self.native.guard.get().findings;
         let queues = self.native.queues.get().findings;
-        let (duty_problems, more_duty_problems) = self.duty_problems();
         let place = self.place(config.loaded.as_deref());
         let (schedules, schedule_problems) = self.schedules(place);
 
@@ -57,12 +55,14 @@ impl Overview {
             problems.extend(state_problems(&elector.status()));
         }
         problems.extend(schedule_problems);
-        problems.extend(duty_problems);
         if self.runs.traces.settings().is_some() {
             problems.extend(self.runs.traces.problem());
         }
         problems.extend(board.warm_up_problem.clone());
         problems.extend(startup_problems(&board.startups));
+        problems.extend(self.pod_problems(&config));
+        problems.extend(self.duty_problems());
+        problems.extend(silent_startups(&board.startups, place));
 
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let ready_since = self.ready_since();
@@ -86,13 +86,6 @@ impl Overview {
                 keys: self.runs.signing.borrow().keys(),
             },
             problems,
-            more_problems: [
-                self.more_problems(&config),
-                more_duty_problems,
-                silent_startups(&board.startups, place),
-            ]
-            .concat(),
-            features: Feature::names(),
             receivers: self.notifications.get().findings,
             election,
             schedules,
@@ -143,11 +136,7 @@ impl Overview {
         for (status, evaluation) in self.evaluated_schedules() {
             if let Some(kind) = evaluation.problem {
                 let path = Some(TaskId::parse(&status.name).path());
-                problems.push(problem(
-                    reported_kind(kind),
-                    evaluation.advice(&status.name, place),
-                    path,
-                ));
+                problems.push(problem(kind, evaluation.advice(&status.name, place), path));
             }
             // Only native schedules have a timetable, and they have a list of their own.
             if status.timetable.is_none() {

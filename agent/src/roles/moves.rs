@@ -234,7 +234,7 @@ impl Mover {
                     self.progress.error = None;
                     self.publish();
                 }
-                // Keep the lease, or an agent of an earlier release could take it and move the jobs without a check.
+                // Keep the lease: each other agent would fail at the same check.
                 Err(error @ (Error::CheckFailed(_) | Error::OwnershipUnclear(..))) => {
                     self.log_wait(WaitReason::CheckFailed);
                     self.report_error(&error);
@@ -377,9 +377,6 @@ impl Mover {
             Error::OwnershipUnclear(doubt, _) => Some(doubt.clone()),
             _ => None,
         };
-        // The workers may be the app's own. Then none would take the moved jobs.
-        self.details.needs_confirmation =
-            !matches!(self.details.doubt, None | Some(Doubt::ActiveWorkers { .. }));
         let error = error.to_string();
         if self.progress.error.as_ref() != Some(&error) {
             let RoleMove { role, id, .. } = &self.spec;

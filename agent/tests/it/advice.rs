@@ -9,7 +9,7 @@ use tokio::net::TcpSocket;
 use crate::harness::{Agent, Answer, RARELY_MS, Stage, schedule};
 
 fn problems(status: &AgentStatus) -> impl Iterator<Item = &Problem> {
-    status.problems.iter().chain(&status.more_problems)
+    status.problems.iter()
 }
 
 async fn until_advised(agent: &Agent, kind: ProblemKind, advice: &str) {

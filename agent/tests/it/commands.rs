@@ -118,7 +118,7 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
     let agent = with_commands(&stage, stage.agent("a").revision("new")).start();
     let status = until("the cause", Duration::from_mins(1), async || {
         let status = agent.status().await;
-        let has_not_waited = status.more_problems.iter().any(|problem| {
+        let has_not_waited = status.problems.iter().any(|problem| {
             problem.reason == ProblemKind::NoRunner && problem.message.contains("NODE_OPTIONS")
         });
         has_not_waited
@@ -136,7 +136,7 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
             .flat_map(|schedule| &schedule.results)
             .any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
     };
-    assert_eq!(agent.until("a run", has_failed).await.more_problems, []);
+    assert_eq!(agent.until("a run", has_failed).await.problems, []);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -159,7 +159,7 @@ async fn a_changed_secret_is_used_and_reported_only_when_redis_accepts_it() {
         bring_secret(&secrets, version, password);
         let has_problem = |status: &AgentStatus| {
             status
-                .more_problems
+                .problems
                 .iter()
                 .any(|problem| problem.reason == reason)
         };
@@ -176,7 +176,7 @@ async fn a_changed_secret_is_used_and_reported_only_when_redis_accepts_it() {
     let () = redis.run(&["ACL", "SETUSER", "default", ">second"]);
     agent
         .until("the change", |status| {
-            let mut problems = status.more_problems.iter();
+            let mut problems = status.problems.iter();
             status.config.secrets_at > before.config.secrets_at
                 && problems.all(|problem| problem.reason != ProblemKind::SecretRejected)
         })

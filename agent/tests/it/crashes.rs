@@ -53,7 +53,7 @@ async fn pauses_after_a_crash(task: OptionalTask) {
         calls.iter().filter(|call| call.path == "/report").count() > before + 5
     };
     stage.calls_until("further runs", has_run).await;
-    let problems = agent.status().await.more_problems;
+    let problems = agent.status().await.problems;
     assert!(
         problems
             .iter()

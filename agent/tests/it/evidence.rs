@@ -328,7 +328,7 @@ async fn a_database_in_the_query_of_a_url_gives_a_hint_unless_the_resource_agree
         agent
             .until("the hint to come or go", |status| {
                 status
-                    .more_problems
+                    .problems
                     .iter()
                     .any(|hint| hint.message.contains("database 0 is used"))
                     == has_hint

@@ -213,10 +213,10 @@ async fn a_missing_permission_or_a_nearly_full_master_gives_a_hint_and_loses_not
         let agent = stage.agent("a").start();
         let status = agent
             .until("a hint", |status| {
-                !status.more_problems.is_empty() && status.schedules[0].done > 10
+                !status.problems.is_empty() && status.schedules[0].done > 10
             })
             .await;
-        let hint = &status.more_problems[0];
+        let hint = &status.problems[0];
         assert!(
             hint.reason == ProblemKind::HistoryNotSaved && hint.message.contains(fix),
             "{hint:?}"
@@ -233,7 +233,7 @@ async fn a_missing_permission_or_a_nearly_full_master_gives_a_hint_and_loses_not
         let () = redis.run(&["DEL", "app"]);
         until_stored(redis).await;
         agent
-            .until("no hint", |status| status.more_problems.is_empty())
+            .until("no hint", |status| status.problems.is_empty())
             .await;
     }
 }
@@ -455,7 +455,7 @@ async fn the_history_keeps_its_length_if_the_memory_is_unknown_and_gives_way_als
         [RUNS, &RUNS.replace("report", "new")].map(|list| redis.run::<u64>(&["LLEN", list]));
     assert_eq!(lengths, [stored, 10]);
     assert!(
-        status.more_problems[0].message.contains("allow +info"),
+        status.problems[0].message.contains("allow +info"),
         "{status:#?}"
     );
     agent.kill();

@@ -91,12 +91,9 @@ impl World {
     /// Waits until the leader reports a problem of this kind, and returns its message.
     async fn until_problem(&self, kind: ProblemKind) -> String {
         let status = self.agent.until(self.library, |status| {
-            status
-                .more_problems
-                .iter()
-                .any(|problem| problem.reason == kind)
+            status.problems.iter().any(|problem| problem.reason == kind)
         });
-        let problems = status.await.more_problems;
+        let problems = status.await.problems;
         problems
             .into_iter()
             .find(|problem| problem.reason == kind)
@@ -117,7 +114,7 @@ impl World {
         self.agent
             .until(self.library, |status| {
                 status
-                    .more_problems
+                    .problems
                     .iter()
                     .all(|problem| problem.path.as_deref() != Some("queues.images"))
             })

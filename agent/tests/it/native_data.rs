@@ -111,6 +111,5 @@ pub fn problem(status: &AgentStatus, kind: ProblemKind) -> Option<&Problem> {
     status
         .problems
         .iter()
-        .chain(&status.more_problems)
         .find(|problem| problem.reason == kind)
 }

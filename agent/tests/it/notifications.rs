@@ -203,7 +203,7 @@ impl OnCall {
 
 fn error(status: &AgentStatus) -> &str {
     status
-        .more_problems
+        .problems
         .iter()
         .find(|problem| problem.reason == ProblemKind::NotDelivered)
         .map_or("", |problem| &problem.message)

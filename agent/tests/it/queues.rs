@@ -258,7 +258,7 @@ async fn tenants_are_summed_and_a_stuck_or_serial_queue_is_known() {
     let status = agent
         .until("the counts", |status| status.counted_queues.is_some())
         .await;
-    let [stuck] = &status.more_problems[..] else {
+    let [stuck] = &status.problems[..] else {
         panic!("{status:#?}")
     };
     assert!(
@@ -289,7 +289,7 @@ async fn tenants_are_summed_and_a_stuck_or_serial_queue_is_known() {
         1_000
     );
     agent
-        .until("no warning", |status| status.more_problems.is_empty())
+        .until("no warning", |status| status.problems.is_empty())
         .await;
 }
 
@@ -301,9 +301,9 @@ async fn a_missing_permission_is_named() {
     let () = server.run(&["ACL", "SETUSER", "default", "-scan"]);
     let agent = stage.agent("a").start();
     let status = agent
-        .until("a warning", |status| !status.more_problems.is_empty())
+        .until("a warning", |status| !status.problems.is_empty())
         .await;
-    let problem = &status.more_problems[0];
+    let problem = &status.problems[0];
     assert!(
         problem.reason == ProblemKind::QueuesUnknown && problem.message.contains("+scan"),
         "{problem:?}"
@@ -346,7 +346,7 @@ async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
     agent
         .until("a warning", |status| {
             status
-                .more_problems
+                .problems
                 .iter()
                 .any(|problem| problem.reason == ProblemKind::QueuesUnknown)
         })

@@ -63,7 +63,6 @@ fn warnings(status: &AgentStatus) -> Vec<ProblemKind> {
     status
         .problems
         .iter()
-        .chain(&status.more_problems)
         .map(|problem| problem.reason)
         .collect()
 }
@@ -88,7 +87,7 @@ async fn the_largest_role_of_a_full_server_is_named_until_it_has_moved() {
     );
     let status = agent.status().await;
     assert_eq!(warnings(&status), [ProblemKind::RedisFull]);
-    let advice = &status.more_problems[0].message;
+    let advice = &status.problems[0].message;
     assert!(
         advice.ends_with("redis: {roles: {queue: {host: NEW-SERVER}}}"),
         "{advice}"
@@ -130,7 +129,7 @@ async fn memory_that_the_sample_does_not_explain_names_no_role() {
         [ProblemKind::RedisEvicts, ProblemKind::RedisFull]
     );
     assert!(
-        status.more_problems[1]
+        status.problems[1]
             .message
             .ends_with("full: raise maxmemory")
     );
@@ -219,7 +218,7 @@ async fn a_dead_server_of_any_role_is_a_warning_until_it_answers() {
     io.kill();
     let agent = stage.agent("a").start();
     let problem = wait::until("a warning", SOON + Duration::from_mins(1), async || {
-        agent.status().await.more_problems.pop()
+        agent.status().await.problems.pop()
     })
     .await;
     assert_eq!(problem.reason, ProblemKind::RoleUnreachable);
@@ -231,7 +230,7 @@ async fn a_dead_server_of_any_role_is_a_warning_until_it_answers() {
     assert_eq!(agent.metric(&up).await, "0");
     io.restart();
     agent
-        .until("no warning", |status| status.more_problems.is_empty())
+        .until("no warning", |status| status.problems.is_empty())
         .await;
     assert_eq!(agent.metric(&up).await, "1");
 }

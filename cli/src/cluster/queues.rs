@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::job_report::{Jobs, app_options};
@@ -21,8 +20,7 @@ const STALLS_TIMEOUT: Duration = Duration::from_secs(2);
 impl Cluster {
     /// Reads the counts of the queues from the leader, or from another agent.
     pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
-        let report = self.query_any_agent(app, &queues_path(by_tenant)).await;
-        report.map_err(|error| app.warning_if_unsupported(Feature::Queues).unwrap_or(error))
+        self.query_any_agent(app, &queues_path(by_tenant)).await
     }
 
     /// Adds the jobs that keep stalling, if no leader reports them. Such a job may have ended the app in each pod.
@@ -61,43 +59,17 @@ impl Cluster {
         jobs: &JobSelector,
         after: Option<Cursor>,
     ) -> Result<FailedJobs, String> {
-        let read = self
-            .query_any_agent(app, &failed_jobs_path(jobs, after))
-            .await;
-        let feature = if jobs.pattern.is_some() || after.is_some() {
-            Feature::JobStates
-        } else {
-            Feature::NativeWork
-        };
-        read.map_err(|error| app.warning_if_unsupported(feature).unwrap_or(error))
+        self.query_any_agent(app, &failed_jobs_path(jobs, after))
+            .await
     }
 
     /// Reads the job with the selected id in any state, or else the open jobs of a queue.
     pub async fn jobs(&self, app: &App, jobs: &JobSelector) -> Result<Jobs, String> {
-        let error = match self.query_any_agent(app, &jobs_path(jobs)).await {
-            Ok(found) => return Ok(found),
-            Err(error) => error,
-        };
-        // Agents up to 0.5.0 know only failed jobs.
-        if jobs.id.is_some()
-            && let Ok(failed) = self.failed_jobs(app, jobs, None).await
-            && failed.total > 0
-        {
-            return Ok(failed.into());
-        }
-        Err(app
-            .warning_if_unsupported(Feature::JobStates)
-            .unwrap_or(error))
+        self.query_any_agent(app, &jobs_path(jobs)).await
     }
 
     /// Reads the data of a job by a command in a pod, or says why it cannot.
     pub async fn job_data(&self, app: &App, job: &JobSelector) -> Result<JobData, String> {
-        if app.warning_if_unsupported(Feature::JobRemoval).is_some() {
-            return Err(
-                "the agents are of an earlier release: update them with kubectl rollout restart"
-                    .to_owned(),
-            );
-        }
         let pod = app.pods.iter().min_by_key(|pod| (!pod.leading, !pod.ready));
         let pod = &pod.ok_or("the app has no pod")?.name;
         let namespace = &self.namespace;

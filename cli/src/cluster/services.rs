@@ -26,7 +26,8 @@ impl Cluster {
                 continue;
             }
             if let Some((name, namespace)) = finding
-                .location()
+                .path
+                .as_deref()
                 .and_then(|address| hosts.get(address.split_once(':')?.0))
                 .and_then(|host| service_of(host))
                 && self.lacks_pods(name, namespace).await

@@ -139,9 +139,7 @@ mod tests {
     use crate::fixtures::{now, state};
 
     fn app() -> App {
-        let mut app = state(&json!({}));
-        app.leader.as_mut().unwrap().features = Some(["cancel".to_owned()].into());
-        app
+        state(&json!({}))
     }
 
     #[test]

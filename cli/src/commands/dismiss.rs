@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::request::Request;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::EN;
@@ -47,9 +46,6 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
         ));
         return Ok(());
     };
-    if let Some(warning) = app.warning_if_unsupported(Feature::Dismiss) {
-        return Err(anyhow!(warning).into());
-    }
     let request = Request::Dismiss(name.clone(), until);
     cluster.request(&UserRequest::Add(request)).await?;
 

@@ -533,13 +533,13 @@ mod tests {
                 &[serde_json::from_value(operator).unwrap()],
             )
         };
-        assert!(matches!(check("0.1.0"), Some(Check::Ok(_))));
-        let Some(Check::Warn(text)) = check("0.2.0") else {
+        assert!(matches!(check("0.6.0"), Some(Check::Ok(_))));
+        let Some(Check::Warn(text)) = check("0.7.0") else {
             panic!("no warning")
         };
-        assert!(text.starts_with("agents of shop: 0.1.0-alpha."), "{text}");
+        assert!(text.starts_with("agents of shop: 0.6.0 in"), "{text}");
         assert!(
-            text.contains("\nkubectl rollout restart deployment/shop-web --namespace "),
+            text.contains(", run kubectl rollout restart deployment/shop-web --namespace "),
             "{text}"
         );
     }

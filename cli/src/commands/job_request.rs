@@ -6,9 +6,9 @@ use anyhow::anyhow;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest, JobSelector};
 use cabloy_crds::queue_report::FailedJobs;
+use cabloy_crds::request::Request;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::{EN, fill};
-use cabloy_crds::{agent_status::Feature, request::Request};
 use clap::Args;
 
 use super::job_args::JobArgs;
@@ -62,13 +62,6 @@ impl Verb {
     }
 }
 
-/// How a request has ended.
-enum Outcome {
-    Counted(JobReceipt),
-    /// Agents up to 0.4.0 count nothing. No selected job is among the failed ones any more.
-    Uncounted,
-}
-
 pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     let JobRequestArgs {
         name: queue,
@@ -91,7 +84,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     let cluster = cluster_args.connect().await?;
     let resource = cluster.resource().await?;
     let app = cluster.read(&resource, 1).await?;
-    if let Some(obstacle) = app.obstacle_to_request(action, &jobs) {
+    if let Some(obstacle) = app.obstacle_to_request(action) {
         return Err(anyhow!(obstacle).into());
     }
     match queues::check_exists(&cluster, &app, &queue).await {
@@ -122,8 +115,8 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     let requested_at = Instant::now();
     while requested_at.elapsed() < MAX_WAIT {
         tokio::time::sleep(POLL_INTERVAL).await;
-        if let Some(outcome) = outcome(&cluster, &request).await {
-            terminal::print(&result(verb, &outcome, &list)?);
+        if let Some(receipt) = receipt(&cluster, &request).await {
+            terminal::print(&result(verb, &receipt, &list)?);
             return Ok(());
         }
     }
@@ -198,29 +191,17 @@ async fn announce(verb: Verb, jobs: &JobSelector, failed: &FailedJobs) -> Result
 }
 
 /// Returns the result of a request that has ended. After an error, the next poll tries again.
-async fn outcome(cluster: &Cluster, request: &JobRequest) -> Option<Outcome> {
+async fn receipt(cluster: &Cluster, request: &JobRequest) -> Option<JobReceipt> {
     let resource = cluster.resource().await.ok()?;
     let app = cluster.read(&resource, 1).await.ok()?;
-    let is_counted = app.warning_if_unsupported(Feature::JobRemoval).is_none();
-    if !is_counted && request.action == JobAction::Retry {
-        let remaining = cluster.failed_jobs(&app, &request.jobs, None).await.ok()?;
-        let is_done = remaining.oldest.is_none_or(|oldest| oldest > request.until);
-        return is_done.then_some(Outcome::Uncounted);
-    }
     app.job_receipts
         .into_iter()
         .find(|receipt| receipt.request == *request)
-        .map(Outcome::Counted)
 }
 
 /// Describes a result. `list` is the command that lists the failed jobs.
-fn result(verb: Verb, outcome: &Outcome, list: &str) -> Result<String, Failure> {
+fn result(verb: Verb, receipt: &JobReceipt, list: &str) -> Result<String, Failure> {
     let next = format!("`{list}` lists those that fail again.");
-    let Outcome::Counted(receipt) = outcome else {
-        return Ok(format!(
-            "The jobs are no longer among the failed ones. {next}\n"
-        ));
-    };
     let count = number(receipt.count);
     match (verb, receipt.count, receipt.skipped) {
         (_, 0, 0) => Err(anyhow!(
@@ -284,7 +265,7 @@ mod tests {
                 count,
                 skipped,
             };
-            let shown = result(verb, &Outcome::Counted(receipt), "list");
+            let shown = result(verb, &receipt, "list");
             assert_eq!(shown.is_ok(), is_success);
             let shown = shown.unwrap_or_else(|failure| failure.to_string());
             assert!(shown.contains(text), "{shown}");

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::{Feature, ReceiverStatus};
+use cabloy_crds::agent_status::ReceiverStatus;
 use cabloy_crds::request::Request;
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
@@ -43,9 +43,6 @@ pub async fn run(
     if !app.leader_has_answered() {
         let why = app.summary_only.as_deref().unwrap_or("no pod leads");
         return Err(Failure::Cluster(format!("nothing was sent: {why}")));
-    }
-    if let Some(warning) = app.warning_if_unsupported(Feature::Mentions) {
-        return Err(anyhow!(warning).into());
     }
     let at = Timestamp::now();
     warn_if_operator_is_down(&cluster).await;

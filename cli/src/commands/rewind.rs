@@ -51,8 +51,7 @@ pub async fn run(args: RewindArgs) -> Result<(), Failure> {
         }
     }
     Err(Failure::No(anyhow!(
-        "the schedules are still ahead: correct the clock of Redis, update agents of an \
-         earlier release, and try again"
+        "the schedules are still ahead: correct the clock of Redis, and try again"
     )))
 }
 

@@ -1,16 +1,16 @@
 //! State of an app in one model. The terminal and JSON show the same. This module does no I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_status::{
         self, AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
     },
+    agent_version::{OLDEST_AGENT, is_unsupported},
     diagnosis::Finding,
     enums::Framework,
-    former,
-    native_requests::{JobAction, JobReceipt, JobSelector},
+    native_requests::{JobAction, JobReceipt},
     problem::{ConditionStatus, ProblemKind, Source, Trait},
     queue_report::QueueCounts,
     redis_edit::EditStep,
@@ -24,7 +24,7 @@ use cabloy_crds::{
     texts::{Texts, fill},
 };
 use cabloy_plan::pod_fault::PodFault;
-use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, revision, validate};
+use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
@@ -156,7 +156,7 @@ impl App {
     pub fn leader_has_answered(&self) -> bool {
         self.leader
             .as_ref()
-            .is_some_and(|leader| leader.features.is_some())
+            .is_some_and(|leader| leader.version.is_some())
     }
 
     /// Returns the pod that makes the attempt of an open run.
@@ -164,22 +164,19 @@ impl App {
         let leader = self.leader.as_ref().map(|leader| leader.pod.as_str());
         match run.deadline {
             Some(_) => run.pod.as_deref().or(leader).unwrap_or_default(),
-            // A native run has no deadline. Pods of earlier releases do not say which runs they take.
+            // A native run has no deadline. Its pod is unknown if that has no working preload.
             None => run.pod.as_deref().unwrap_or("-"),
         }
     }
 
-    /// Returns a warning if the leader is of a release without this feature.
-    pub fn warning_if_unsupported(&self, feature: agent_status::Feature) -> Option<String> {
-        let feature = feature.name();
-        let leader = self.leader.as_ref()?;
-        let pod = &leader.pod;
-        (!leader.features.as_ref()?.contains(feature)).then(|| {
-            format!(
-                "the agent of leader {pod} is of an earlier release, and ignores {feature}: \
-                 update it with kubectl rollout restart"
-            )
-        })
+    /// Returns why no request is safe, if the leader's agent is older than the last release.
+    pub fn unsupported_leader(&self) -> Option<String> {
+        let Leader { pod, version, .. } = self.leader.as_ref()?;
+        let version = version.as_ref().filter(|version| is_unsupported(version))?;
+        Some(format!(
+            "leader {pod} has agent {version}, which is older than {OLDEST_AGENT} and may ignore \
+             or misread requests"
+        ))
     }
 
     /// Returns the present fault of the pod that a problem quotes. Views show it in place of the longer message.
@@ -220,20 +217,14 @@ impl App {
     }
 
     /// Returns why a request for these jobs would have no effect now.
-    pub fn obstacle_to_request(&self, action: JobAction, jobs: &JobSelector) -> Option<String> {
+    pub fn obstacle_to_request(&self, action: JobAction) -> Option<String> {
         let jobs_move = self.moves.iter().any(|role_move| role_move.data == "jobs");
         if action == JobAction::Remove && jobs_move {
             let wait = "jobs are moving to another Redis server, so none is removed: try again \
                 when the move has ended";
             return Some(wait.to_owned());
         }
-        self.warning_if_unsupported(match action {
-            JobAction::Retry if jobs.pattern.is_none() => agent_status::Feature::NativeWork,
-            JobAction::Remove if jobs.pattern.is_none() => agent_status::Feature::JobRemoval,
-            JobAction::Retry | JobAction::Remove | JobAction::Cancel => {
-                agent_status::Feature::JobStates
-            }
-        })
+        None
     }
 
     /// Returns whether a schedule or something else has a problem.
@@ -343,9 +334,9 @@ pub struct Leader {
     pub pod: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Features of its agent. `None` if the agent has not answered.
+    /// Version of its agent. `None` if the agent has not answered.
     #[serde(skip)]
-    pub features: Option<BTreeSet<String>>,
+    pub version: Option<String>,
 }
 
 /// Calls [`app_with`] for an app without Events whose operator runs.
@@ -375,7 +366,7 @@ pub fn app_with(
     let leading = leading(agents);
     let is_read = pods.is_some();
     let pods = pods.unwrap_or_default();
-    let newest = newest_revisions(status, pods);
+    let newest = newest_revisions(status);
     let pods: Vec<_> = pods
         .iter()
         .filter_map(|resource| pod(resource, events, agents, &newest, now))
@@ -443,7 +434,7 @@ pub fn app_with(
         redis_servers: leading.map_or_else(Vec::new, |(agent, _)| agent.redis_servers.clone()),
         schedules,
         startups: status.startups.clone(),
-        startup_reports: StartupReport::all(agents, validated.as_ref()),
+        startup_reports: StartupReport::all(agents),
         framework: cluster.spec.app.framework,
         requests: status.requests.clone(),
         removed_runs: leading.map_or_else(Vec::new, |(agent, _)| agent.removed_runs.clone()),
@@ -491,12 +482,12 @@ fn leader(
         Some((agent, election)) => Some(Leader {
             pod: agent.pod.clone(),
             since: election.since,
-            features: Some(agent.features.clone()),
+            version: Some(agent.version.clone()),
         }),
         None => status.leader.as_ref().map(|leader| Leader {
             pod: leader.pod.clone(),
             since: leader.since.as_ref().and_then(|since| since.parse().ok()),
-            features: None,
+            version: None,
         }),
     }
 }
@@ -527,7 +518,7 @@ pub fn may_have_unlisted_native(cluster: &CabloyCluster) -> bool {
 fn not_watched(cluster: &CabloyCluster, leader: Option<&AgentStatus>) -> Vec<String> {
     let hints = leader
         .iter()
-        .flat_map(|agent| &agent.more_problems)
+        .flat_map(|agent| &agent.problems)
         .filter(|hint| hint.reason == ProblemKind::NotWatched);
     let lacks_native_report = leader.is_some_and(|agent| agent.native_schedules.is_none())
         && may_have_unlisted_native(cluster);
@@ -569,21 +560,10 @@ fn leading(agents: &BTreeMap<String, AgentStatus>) -> Option<(&AgentStatus, &Ele
 }
 
 /// Returns the newest revision of each workload.
-fn newest_revisions<'a>(status: &'a CabloyClusterStatus, pods: &'a [core::Pod]) -> Vec<&'a str> {
+fn newest_revisions(status: &CabloyClusterStatus) -> Vec<&str> {
     let mut newest = BTreeMap::new();
     for change in &status.changes {
         newest.extend(change.workload.as_deref().zip(change.revision.as_deref()));
-    }
-    // An earlier operator records no deploys. Then it is the revision whose first pod is the youngest.
-    if newest.is_empty() {
-        let mut pods: Vec<_> = pods.iter().collect();
-        pods.sort_by_key(|pod| pod.creation_timestamp());
-        let mut seen = BTreeSet::new();
-        for pod in pods.into_iter().filter(|pod| seen.insert(revision(pod))) {
-            let prefix = pod.metadata.generate_name.as_deref().unwrap_or_default();
-            let workload = prefix.trim_end_matches('-').trim_end_matches(revision(pod));
-            newest.insert(workload, revision(pod));
-        }
     }
     newest.into_values().collect()
 }
@@ -596,7 +576,9 @@ fn schedules(
     has_pod: bool,
     now: Timestamp,
 ) -> Vec<Schedule> {
-    let reports = leader.map(former::reports).unwrap_or_default();
+    let reports = leader
+        .map(AgentStatus::schedules_by_name)
+        .unwrap_or_default();
     let schedules = cluster
         .spec
         .schedules
@@ -606,7 +588,7 @@ fn schedules(
             let sources = Sources {
                 namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
                 plan: plans.iter().find(|plan| plan.name == name),
-                report: reports.get(name.as_str()),
+                report: reports.get(name.as_str()).copied(),
                 stored: status.schedules.iter().find(|stored| stored.name == name),
                 has_pod,
             };
@@ -619,7 +601,7 @@ fn schedules(
             &Sources {
                 namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
                 plan: None,
-                report: reports.get(name.as_str()),
+                report: reports.get(name.as_str()).copied(),
                 stored,
                 has_pod,
             },
@@ -664,25 +646,11 @@ mod tests {
 
     #[test]
     fn each_workload_has_a_newest_revision() {
-        let pod = |workload: &str, revision: &str, created: &str| {
-            let metadata = json!({ "generateName": format!("{workload}-{revision}-"),
-                "creationTimestamp": created, "labels": { "pod-template-hash": revision } });
-            serde_json::from_value(json!({ "metadata": metadata })).unwrap()
-        };
-        let pods = [
-            pod("web", "old", "2026-12-17T01:00:00Z"),
-            pod("worker", "only", "2026-12-17T01:00:00Z"),
-            pod("web", "new", "2026-12-17T02:00:00Z"),
-            // It replaces an old pod whose node failed during the rollout.
-            pod("web", "old", "2026-12-17T03:00:00Z"),
-        ];
         let mut status = CabloyClusterStatus::default();
-        assert_eq!(newest_revisions(&status, &pods), ["new", "only"]);
-
         let deploys = [("web", "new"), ("worker", "only"), ("web", "old")].map(|(workload, revision)| json!({ "time": "", "to": "", "workload": workload, "revision": revision }));
         status.changes = serde_json::from_value(json!(deploys)).unwrap();
         assert_eq!(
-            newest_revisions(&status, &pods),
+            newest_revisions(&status),
             ["old", "only"],
             "after a rollback"
         );

@@ -1,6 +1,6 @@
 //! Describes a list of failed jobs, for the terminal and the dashboard. This module does no I/O.
 
-use cabloy_crds::job_causes::{Cause, Causes};
+use cabloy_crds::job_causes::Cause;
 use cabloy_crds::queue_report::{FailedJobs, QueueCounts};
 use cabloy_crds::texts::{Texts, fill};
 
@@ -24,28 +24,15 @@ pub fn error_counts(failed: &FailedJobs, texts: &Texts) -> Option<ErrorCounts> {
     if failed.total < MANY_JOBS {
         return None;
     }
-    // Agents up to 0.5.0 only list the newest jobs.
-    let (causes, title_if_partial) = if let Some(causes) = &failed.causes {
-        (causes.clone(), texts.errors_of_sample)
-    } else {
-        let errors: Vec<_> = failed
-            .jobs
-            .iter()
-            .map(|job| job.failure.message.clone())
-            .collect();
-        (
-            Causes::of(&errors, errors.len() as u64),
-            texts.errors_of_newest,
-        )
-    };
+    let causes = failed.causes.as_ref()?;
     let title = if causes.sampled < failed.total {
-        title_if_partial
+        texts.errors_of_sample
     } else {
         texts.errors_of_all
     };
     Some(ErrorCounts {
         title: fill(title, &[&causes.sampled, &number(failed.total)]),
-        rows: causes.rows,
+        rows: causes.rows.clone(),
     })
 }
 
@@ -73,6 +60,7 @@ pub fn has_stalled_job(failed: &FailedJobs) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use cabloy_crds::job_causes::Causes;
     use cabloy_crds::texts::EN;
 
     use super::*;
@@ -81,15 +69,10 @@ mod tests {
     #[test]
     fn the_title_says_which_jobs_are_counted() {
         let listed = failed_jobs((0..100).map(|_| "no ink".to_owned()));
+        let of_all = Causes::of(&vec!["no ink".into(); 100], 100);
         let of_sample = Causes::of(&vec!["timeout".into(); 200], 10_000);
         for (total, causes, title, first) in [
-            (100, None, "Errors of all 100 jobs", "100 no ink"),
-            (
-                10_000,
-                None,
-                "Errors of the newest 100 of 10,000 jobs",
-                "100 no ink",
-            ),
+            (100, Some(of_all), "Errors of all 100 jobs", "100 no ink"),
             (
                 10_000,
                 Some(of_sample),

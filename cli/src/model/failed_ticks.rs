@@ -1,7 +1,6 @@
 //! Finds what `cabloy run --failed` repeats, and what `cabloy dismiss` dismisses. This module does no I/O.
 
-use anyhow::anyhow;
-use cabloy_crds::agent_status::{Feature, FinishedRun};
+use cabloy_crds::agent_status::FinishedRun;
 use cabloy_crds::failed_ticks::FailedTickRange;
 use cabloy_crds::request::person_of;
 use cabloy_crds::task_id::TaskId;
@@ -56,10 +55,7 @@ impl<'a> Repair<'a> {
                 "the failed or missed ticks of {name} cannot be read: {why}"
             )));
         }
-        match app.warning_if_unsupported(Feature::Repairs) {
-            Some(warning) => Err(anyhow!(warning).into()),
-            None => Ok(Self::of(shards)),
-        }
+        Ok(Self::of(shards))
     }
 
     /// Returns the period of these ticks. So a tick that fails after the user has seen the list is not part of it.

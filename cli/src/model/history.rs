@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::history::History;
 use cabloy_crds::task_id::TaskId;
 
@@ -18,17 +17,14 @@ pub fn complete(app: &App, name: &str, read: Result<History, String>) -> History
         rows: Vec::new(),
         problem: Some(why),
     });
-    history.problem = app
-        .warning_if_unsupported(Feature::History)
-        .or(history.problem);
     if let Ok(schedule) = app.schedule(name) {
         history.add_reported(&schedule.results, &schedule.missed_ticks);
     }
     history
 }
 
-/// Returns the runs that an agent has given. If none has, such as one of an earlier release, or if the history is
-/// switched off, it returns the last results that the leader reports.
+/// Returns the runs that an agent has given. If none has, or if the history is switched off, it
+/// returns the last results that the leader reports.
 pub fn activity(app: &App, query: &Query, read: Result<Activity, String>) -> Activity {
     let problem = match read {
         Ok(activity) if activity.problem.is_none() || !activity.lanes.is_empty() => {

@@ -106,11 +106,7 @@ pub fn remark_on_stalls(job: &Job, texts: &Texts) -> Option<&'static str> {
 /// Returns the stack of a job, or why there is none. `None` if no attempt has failed.
 pub fn stack_of<'a>(job: &'a Job, texts: &Texts) -> Option<Result<&'a str, &'static str>> {
     job.failure.as_ref()?;
-    Some(match &job.details.stack {
-        Some(stack) => Ok(stack),
-        None if job.details == JobDetails::default() => Err(texts.no_details),
-        None => Err(texts.no_stack),
-    })
+    Some(job.details.stack.as_deref().ok_or(texts.no_stack))
 }
 
 /// Returns the time of a request for the jobs as they were at `seen`.
@@ -243,10 +239,8 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_reports_no_details_is_not_taken_for_a_job_without_a_stack() {
-        let mut job = job(&json!({"state": "failed", "message": "no ink"}));
+    fn a_failed_job_without_a_stack_says_so() {
+        let job = job(&json!({"state": "failed", "message": "no ink"}));
         assert_eq!(stack_of(&job, &EN), Some(Err(EN.no_stack)));
-        job.details = JobDetails::default();
-        assert_eq!(stack_of(&job, &EN), Some(Err(EN.no_details)));
     }
 }

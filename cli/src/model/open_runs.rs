@@ -1,7 +1,5 @@
 //! Finds the open runs that a request to cancel is about.
 
-use anyhow::anyhow;
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::task_id::TaskId;
 use jiff::Timestamp;
 
@@ -14,7 +12,7 @@ use crate::model::schedule::Schedule;
 /// It is a time of the leader if possible. So a wrong clock of this computer cancels no later run.
 ///
 /// # Errors
-/// There is no such schedule, or its leader cannot cancel runs.
+/// There is no such schedule, or no leader has answered.
 pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
     if let TaskId::Startup(_) = TaskId::parse(name) {
         let message =
@@ -30,9 +28,6 @@ pub fn open_until(app: &App, name: &str) -> Result<Option<Timestamp>, Failure> {
         return Err(Failure::Cluster(format!(
             "the open runs cannot be read: {why}"
         )));
-    }
-    if let Some(warning) = app.warning_if_unsupported(Feature::Cancel) {
-        return Err(anyhow!(warning).into());
     }
     let started = |shard: &Schedule| {
         let last = shard.runs.iter().filter_map(|run| run.start).max();
@@ -53,9 +48,7 @@ mod tests {
     use serde_json::json;
 
     fn app() -> App {
-        let mut app = state(&json!({}));
-        app.leader.as_mut().unwrap().features = Some(["cancel".to_owned()].into());
-        app
+        state(&json!({}))
     }
 
     #[test]
@@ -70,9 +63,8 @@ mod tests {
     }
 
     #[test]
-    fn without_a_leader_that_can_cancel_no_run_is_said_to_be_open_or_not() {
+    fn without_a_leader_no_run_is_said_to_be_open_or_not() {
         let error = |app: &App, name| open_until(app, name).unwrap_err().to_string();
-        assert!(error(&state(&json!({})), "restock").contains("ignores cancel"));
         assert!(
             error(
                 &App {

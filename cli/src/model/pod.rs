@@ -55,9 +55,6 @@ pub struct Pod {
     /// Name of the app's container.
     #[serde(skip)]
     pub container: Option<String>,
-    /// Release of that agent. Early releases share one version.
-    #[serde(skip)]
-    pub agent_release: Option<String>,
 }
 
 /// Reason for which a pod does not work. JSON has only its text.
@@ -95,7 +92,8 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<PodProblem> {
         Some(format!("startup task {} {text}{message}", task.name))
     });
     let problems = agent.problems.iter().filter(|problem| {
-        problem.reason.condition() == ConditionType::AgentsHealthy
+        problem.is_fault_of_pod()
+            && problem.reason.condition() == ConditionType::AgentsHealthy
             && problem.reason != ProblemKind::AppUnhealthy
     });
     tasks
@@ -144,7 +142,6 @@ pub fn pod(
             .filter(|exit| now.duration_since(exit.at) < EXIT_SHOWN_FOR),
         agent_version: agent.map(|agent| agent.version.clone()),
         container: log_container(pod).map(str::to_owned),
-        agent_release: agent.map(|agent| cabloy_crds::former::release_of(agent).to_owned()),
         name,
     })
 }

@@ -84,7 +84,7 @@ impl Observations<'_> {
         let mut findings = Vec::new();
         let mut startups = Vec::new();
         for agent in self.agents {
-            let reported = agent.problems.iter().chain(&agent.more_problems);
+            let reported = agent.problems.iter();
             for problem in reported.filter(|problem| self.relies_on_agents(problem.reason)) {
                 if matches!(
                     problem.reason,
@@ -189,8 +189,7 @@ impl Observations<'_> {
     }
 }
 
-/// Returns the problems in the status. An earlier operator, or one that cannot read the resource, writes only
-/// conditions.
+/// Returns the problems in the status. An operator that cannot read the resource writes only conditions.
 fn stored(status: &CabloyClusterStatus) -> Vec<Finding> {
     let mut findings = status.problems.clone();
     for condition in &status.conditions {
@@ -272,7 +271,7 @@ mod tests {
         resource.status.as_mut().unwrap().problems = vec![Finding::new(kind, "for 5s")];
         let mut agent = leader();
         let problems = json!([{ "reason": kind, "message": "for 14s" }]);
-        agent.more_problems = serde_json::from_value(problems).unwrap();
+        agent.problems = serde_json::from_value(problems).unwrap();
         let expected = Finding::new(kind, format!("for 14s (pod {})", agent.pod));
         let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
         for operator in [Operator::Present, Operator::Down(String::new())] {

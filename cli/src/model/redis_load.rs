@@ -1,7 +1,6 @@
 //! Describes the load of the Redis servers and the edit that helps, for the terminal and the dashboard.
 
 use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::former;
 use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::{self, ConditionType};
 use cabloy_crds::redis_load::{ServerLoad, UNKNOWN};
@@ -29,11 +28,9 @@ pub struct Advice<'a> {
 /// Returns why there is no report.
 pub fn why_unknown(app: &App) -> String {
     match (&app.leader, &app.summary_only) {
-        (Some(leader), _) if app.leader_has_answered() => format!(
-            "leader {} has not reported it yet; if its agent is of an earlier release, update \
-             it with kubectl rollout restart",
-            leader.pod
-        ),
+        (Some(leader), _) if app.leader_has_answered() => {
+            format!("leader {} has not reported it yet", leader.pod)
+        }
         (_, Some(why)) => why.clone(),
         _ => format!("no pod leads: {}", app.message),
     }
@@ -60,8 +57,9 @@ impl<'a> Advice<'a> {
         let (message, edit) = if let Some((server, edit)) = reported {
             (format!("{server}: {}", edit.advice), Some(&*edit.edit))
         } else if problem.kind().advice() == problem::Advice::Load
-            && let Some((advice, edit)) = former::split_edit(&problem.message)
+            && let Some((advice, edit)) = problem.message.split_once(". Write ")
         {
+            // No leader has answered, and the status of the resource has the edit only in this message.
             (advice.to_owned(), Some(edit))
         } else {
             (problem.message.clone(), None)

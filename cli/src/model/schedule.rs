@@ -227,16 +227,11 @@ impl Schedule {
             report,
             stored: stored.and_then(resource::ScheduleStatus::stored),
         };
-        let mut evaluation = evaluate(evidence, now);
+        let evaluation = evaluate(evidence, now);
         let mut status = report
             .cloned()
             .or_else(|| stored.map(from_stored))
             .unwrap_or_default();
-        // Agents of 0.1.0-alpha.2 report an error page as it is.
-        let messages = status.results.iter_mut().map(|run| &mut run.message);
-        for message in messages.chain([&mut evaluation.message]) {
-            *message = one_line(message);
-        }
         if evaluation.health == Health::Missed
             && status.missed_ticks.is_empty()
             && let Some(last) = evaluation.tick

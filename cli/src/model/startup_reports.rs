@@ -1,10 +1,8 @@
 //! What the agents report about the attempts of startup tasks. The status of the resource names no pod and no start.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
-use cabloy_plan::ValidatedCluster;
+use cabloy_crds::agent_status::{AgentStatus, StartupState};
 use jiff::Timestamp;
 
 /// Last attempt of a startup task, as one agent sees it.
@@ -20,10 +18,7 @@ pub struct StartupReport {
 
 impl StartupReport {
     /// Collects the reports. `agents` has the names of the pods as keys.
-    pub fn all(
-        agents: &BTreeMap<String, AgentStatus>,
-        planned: Option<&ValidatedCluster>,
-    ) -> Vec<Self> {
+    pub fn all(agents: &BTreeMap<String, AgentStatus>) -> Vec<Self> {
         let mut reports = Vec::new();
         for (own_pod, agent) in agents {
             for task in agent.startups.iter().filter(|task| !task.delegated) {
@@ -37,20 +32,10 @@ impl StartupReport {
                     run,
                     state: task.state,
                     pod,
-                    start: task.start.or_else(|| start_by_deadline(task, planned?)),
+                    start: task.start,
                 });
             }
         }
         reports
     }
-}
-
-/// Agents up to 0.3.0 report only the deadline of an attempt.
-fn start_by_deadline(task: &StartupStatus, planned: &ValidatedCluster) -> Option<Timestamp> {
-    let plan = planned
-        .startups
-        .iter()
-        .find(|plan| plan.name == task.name)?;
-    let timeout = Duration::from_millis(plan.timeout_ms);
-    task.deadline?.checked_sub(timeout).ok()
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{CabloyCluster, resource::AgentUpdate};
+use cabloy_crds::CabloyCluster;
+use cabloy_plan::{WorkloadRef, agent_update_advice};
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
 
@@ -31,7 +32,7 @@ pub fn describe_agents(app: &App) -> String {
     let mut counts = BTreeMap::new();
     for pod in &app.pods {
         *counts
-            .entry(pod.agent_release.as_deref().unwrap_or("unknown"))
+            .entry(pod.agent_version.as_deref().unwrap_or("unknown"))
             .or_insert(0) += 1;
     }
     let all = app.pods.len();
@@ -51,37 +52,24 @@ pub fn update_commands(resource: &CabloyCluster, app: &App, operator: &str) -> O
     {
         return None;
     }
-    let is_manual = resource
-        .spec
-        .agent
-        .as_ref()
-        .is_some_and(|agent| agent.update == Some(AgentUpdate::Manual));
-    let first = if is_manual {
-        "set agent.update to WithRollout, and run"
-    } else {
-        "run"
-    };
+    let advice = update_advice(resource, app);
+    Some(format!("A deploy keeps them. To get {operator}, {advice}"))
+}
+
+/// Returns what gives all workloads the operator's agent. It ends with a command for the user's context.
+pub fn update_advice(resource: &CabloyCluster, app: &App) -> String {
     let workloads: Vec<_> = resource
         .spec
         .workloads
         .iter()
-        .map(|workload| {
-            format!(
-                "{}/{}",
-                workload.kind().as_str().to_lowercase(),
-                workload.name
-            )
+        .map(|workload| WorkloadRef {
+            kind: workload.kind(),
+            name: workload.name.clone(),
         })
         .collect();
-    let context = app
-        .context
-        .as_ref()
-        .map(|context| format!(" --context {}", terminal::quoted(context)));
-    Some(format!(
-        "A deploy keeps them. To get {operator}, {first}:\nkubectl rollout restart {} \
-         --namespace {}{}",
-        workloads.join(" "),
-        app.namespace,
-        context.unwrap_or_default()
-    ))
+    let advice = agent_update_advice(&resource.spec, &app.namespace, &workloads);
+    match &app.context {
+        Some(context) => format!("{advice} --context {}", terminal::quoted(context)),
+        None => advice,
+    }
 }

@@ -3,7 +3,6 @@
 use axum::extract::Path;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::job_pattern::PatternError;
 use cabloy_crds::native_requests::JobSelector;
@@ -143,7 +142,7 @@ pub(super) async fn failed_jobs(
 ) -> Result<Response, Response> {
     let snapshot = context.answering_app(&app).await?;
     let selector = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
-    // Earlier releases have printed such links.
+    // Messages in chats keep such links.
     if selector.id.is_some() {
         return job(&context, &snapshot, selector).await;
     }
@@ -162,8 +161,7 @@ pub(super) async fn failed_jobs(
     };
     let requested = context.field("request").parse::<Timestamp>().ok();
     let receipt = receipts().find(|receipt| Some(receipt.request.until) == requested);
-    let is_counted = app.warning_if_unsupported(Feature::JobRemoval).is_none();
-    let is_waiting = requested.is_some() && receipt.is_none() && is_counted;
+    let is_waiting = requested.is_some() && receipt.is_none();
 
     let mut remarks = Vec::new();
     let last = receipts().max_by_key(|receipt| receipt.request.until);

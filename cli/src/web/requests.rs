@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
-use cabloy_crds::agent_status::Feature;
 use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -155,7 +154,7 @@ async fn remarks_on_jobs(
     let source = &context.shared.source;
     let refusal = |why: &str| context.message(StatusCode::CONFLICT, w.refused, why);
     let jobs = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
-    if let Some(obstacle) = app.obstacle_to_request(action, &jobs) {
+    if let Some(obstacle) = app.obstacle_to_request(action) {
         return Err(refusal(&obstacle));
     }
     if action == JobAction::Cancel {
@@ -231,11 +230,6 @@ pub(super) async fn request_page(
         ("id", id.clone()),
     ];
     hidden.extend(passed_fields(&context, verb, !ticks.is_empty()));
-    if verb == Verb::Dismiss
-        && let Some(obstacle) = snapshot.app.warning_if_unsupported(Feature::Dismiss)
-    {
-        return Err(context.message(StatusCode::CONFLICT, w.refused, &obstacle));
-    }
     if verb == Verb::Cancel {
         // The form names the runs that the user has seen, so that it never cancels a later one.
         let at = open_runs::open_until(&snapshot.app, &name)

@@ -236,7 +236,7 @@ impl std::fmt::Display for ProblemKind {
     }
 }
 
-// To add a problem, add one line here. Agents report new kinds in `moreProblems`, or by `former::reported_kind`.
+// To add a problem, add one line here.
 // The columns under each condition are: severity, layer, source, alert, advice, traits.
 problems! {
     Accepted {
@@ -664,9 +664,10 @@ problems! {
         /// Read the cause in the message, and check the master's memory and the permissions of the Redis user. See
         /// `docs/reference/runs.md#history` and `docs/reference/redis-acl.md`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
-        /// The leader or another agent is of an earlier release, and ignores parts of the resource.
+        /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
+        /// running, but may ignore parts of the resource, and `cabloy` refuses requests while it leads.
         ///
-        /// Update the agents with `kubectl rollout restart`. See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// Run the command in the message, which updates the agents. See `docs/operate/upgrade.md#4-update-the-agents`.
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;
         /// Jobs wait, and no worker has taken one for five minutes.
         ///

@@ -457,8 +457,6 @@ pub struct Receipt {
     pub finished_shards: BTreeSet<u32>,
     /// Revisions of a startup task when its rerun was accepted.
     pub revisions: BTreeSet<String>,
-    /// Whether an operator without receipts has accepted the request.
-    pub inherited: bool,
     /// Whether its annotation no longer has the request.
     pub withdrawn: bool,
 }

@@ -119,12 +119,12 @@ pub struct RoleMoveProgress {
     pub left: u64,
     /// Reason why the move does not make progress, such as an unreachable server.
     pub error: Option<String>,
-    /// Absent if the agent is of a release that does not search the old server before it says `done`.
+    /// Result of the search of the old server. Without it, `done` is not verified.
     pub details: Option<MoveDetails>,
 }
 
 impl RoleMoveProgress {
-    /// Returns whether the move may end. Agents without a final search leave failed and repeatable jobs behind.
+    /// Returns whether the move may end. Without a final search, failed and repeatable jobs could stay behind.
     #[must_use]
     pub fn is_verified(&self, data: &MovedData) -> bool {
         let needs_final_search = matches!(data, MovedData::Jobs { .. });
@@ -152,9 +152,6 @@ pub struct MoveDetails {
     pub awaited: Option<String>,
     /// Check that the new server does not allow.
     pub warning: Option<String>,
-    /// Whether a person's confirmation is a safe way to continue. Earlier releases report and read only this.
-    #[serde(skip_serializing_if = "is_default")]
-    pub needs_confirmation: bool,
     /// Why the agent does not take the data without a person.
     pub doubt: Option<Doubt>,
 }

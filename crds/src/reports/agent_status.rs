@@ -1,19 +1,18 @@
 //! Status of an agent, which the operator reads from `/status`.
 //!
-//! Agent and operator may have different versions. So readers must ignore unknown fields, and a release adds only
-//! optional fields, never values of an enum. Redis stores some of these types, and an older leader discards a state
-//! that it cannot read.
+//! Agent and operator may differ by one release. So readers ignore unknown fields, and each enum reads an unknown value
+//! as one that does not count as success. Redis stores some of these types too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::model::agent_version;
 use crate::model::failed_ticks::FailedTicks;
-pub use crate::model::feature::Feature;
 pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::lost_pod::LostPod;
-use crate::model::problem::ProblemKind;
+use crate::model::problem::{ProblemKind, Severity, Source};
 use crate::model::role_move::RoleMoveProgress;
 use crate::model::switchover::SwitchoverProgress;
 use crate::syntax::is_default;
@@ -45,14 +44,8 @@ pub struct AgentStatus {
     #[serde(default)]
     pub signing: SigningStatus,
     /// Problems that need attention.
-    #[serde(default)]
+    #[serde(flatten, with = "super::last_release")]
     pub problems: Vec<Problem>,
-    /// Further problems. Operators of 0.1.0-alpha.2 would refuse the whole status if `problems` had their kinds.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub more_problems: Vec<Problem>,
-    /// Names of each [`Feature`] that the agent has.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub features: BTreeSet<String>,
     /// Receivers of messages. Only the leader reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub receivers: Vec<ReceiverStatus>,
@@ -69,9 +62,9 @@ pub struct AgentStatus {
     /// Startup tasks of the pod's revision.
     #[serde(default)]
     pub startups: Vec<StartupStatus>,
-    /// Start of the migration by `fileVersion` that the app runs in this pod. Agents up to 0.5.0 leave it out.
+    /// Start of the migration by `fileVersion` that the app runs in this pod.
     pub migrating_since: Option<Timestamp>,
-    /// Progress of the app's own start. Agents up to 0.5.0 leave it out.
+    /// Progress of the app's own start.
     pub boot: Option<BootState>,
     /// Pods for whose attempts the leader waits, because they may still run.
     #[serde(default)]
@@ -108,10 +101,18 @@ pub struct AgentStatus {
 }
 
 impl AgentStatus {
-    /// Returns whether the agent's release has this feature.
+    /// Returns whether the agent is older than [`OLDEST_AGENT`](agent_version::OLDEST_AGENT).
     #[must_use]
-    pub fn has(&self, feature: Feature) -> bool {
-        self.features.contains(feature.name())
+    pub fn is_unsupported(&self) -> bool {
+        agent_version::is_unsupported(&self.version)
+    }
+
+    /// Returns the reports of [`Self::all_schedules`] by the name of their schedule.
+    #[must_use]
+    pub fn schedules_by_name(&self) -> BTreeMap<&str, &ScheduleStatus> {
+        self.all_schedules()
+            .map(|report| (report.name.as_str(), report))
+            .collect()
     }
 
     /// Returns the schedules of the resource, and then the native ones.
@@ -209,7 +210,7 @@ pub struct AwaitedPod {
     pub uid: String,
     /// Time at which the pod claimed the attempt, by the masters' clocks.
     pub since: Timestamp,
-    /// Kubernetes node of the pod. Agents up to 0.2.0 do not record it.
+    /// Kubernetes node of the pod.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,
 }
@@ -260,7 +261,7 @@ pub struct AppStatus {
     pub message: Option<String>,
     /// Kind of failure of the last check. Absent if it succeeded, or if there was none yet.
     pub failure: Option<AppFailure>,
-    /// Port of the app, if the last check succeeded. Agents up to 0.3.0 leave it out.
+    /// Port of the app, if the last check succeeded.
     pub port: Option<u16>,
     /// Whether the app has passed a check since the agent started.
     #[serde(skip)]
@@ -309,6 +310,14 @@ pub struct Problem {
     /// Location of the problem: a file, a field of a file, or the address of a server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
+}
+
+impl Problem {
+    /// Returns whether it is about the pod that reports it, and more than a hint.
+    #[must_use]
+    pub fn is_fault_of_pod(&self) -> bool {
+        self.reason.source() == Source::Agent && self.reason.severity() > Severity::Hint
+    }
 }
 
 /// Election from the view of one agent.
@@ -427,10 +436,10 @@ pub struct ScheduleStatus {
     pub delayed: Option<DelayedTick>,
     /// Progress of an open run whose first attempt did not succeed.
     pub retry: Option<String>,
-    /// Time of the next attempt that `retry` names. Agents up to 0.5.0 leave it out.
+    /// Time of the next attempt that `retry` names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_at: Option<Timestamp>,
-    /// What the leader has done about requests. Agents before 0.2.0 leave it out.
+    /// What the leader has done about requests.
     pub requests: Option<RequestReport>,
     /// Timetable of a native schedule. The resource has those of the others.
     pub timetable: Option<NativeTimetable>,
@@ -481,6 +490,14 @@ pub struct BackfillCounts {
 }
 
 impl ScheduleStatus {
+    /// Returns whether the leader has stopped the schedule for a suspension.
+    #[must_use]
+    pub fn is_suspended(&self) -> bool {
+        self.requests
+            .as_ref()
+            .is_some_and(|requests| requests.suspended)
+    }
+
     /// Returns the newest run that was not cancelled. A cancelled run does not show whether the app works.
     #[must_use]
     pub fn last_result(&self) -> Option<&FinishedRun> {
@@ -551,7 +568,7 @@ pub struct RunStatus {
     pub backfill: Option<String>,
     /// Number of the current attempt.
     pub attempt: u32,
-    /// Start of the attempt. Agents of 0.1.0-alpha.2 leave it out.
+    /// Start of the attempt.
     pub start: Option<Timestamp>,
     /// Deadline of the attempt. Without a result, no other attempt starts earlier. A native run has none.
     pub deadline: Option<Timestamp>,
@@ -588,21 +605,19 @@ pub struct StartupStatus {
     pub state: StartupState,
     /// Number of the last attempt that this agent knows.
     pub attempt: u32,
-    /// Pod of that attempt. Agents up to 0.3.0 leave it out.
+    /// Pod of that attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
-    /// Start of that attempt, while it runs. Agents up to 0.3.0 leave it out.
+    /// Start of that attempt, while it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Timestamp>,
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,
-    /// Time that `message` names: a deadline, or that of the next attempt. Agents up to 0.5.0
-    /// leave it out.
+    /// Time that `message` names: a deadline, or that of the next attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
-    /// Reason of the last attempt of a failed task, such as `ConnectionBroke`. Agents up to 0.5.0
-    /// leave it out.
+    /// Reason of the last attempt of a failed task, such as `ConnectionBroke`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Whether the agent of that attempt has stopped sending heartbeats.

@@ -10,8 +10,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
 use crate::model::task_id::is_native;
-use crate::reports::agent_status::{AgentStatus, Feature};
-use crate::reports::agent_status::{FinishedRun, StartupState};
+use crate::reports::agent_status::{AgentStatus, FinishedRun, StartupState};
 use crate::schedule_state::{Evaluation, Health, Stored};
 
 /// Observed state of the `CabloyCluster`.
@@ -77,14 +76,8 @@ impl CabloyClusterStatus {
     /// Returns the names of the native schedules. Until a leader has read them, the names in this status count.
     #[must_use]
     pub fn native_names(&self, leader: Option<&AgentStatus>) -> Vec<String> {
-        if let Some(leader) = leader {
-            if let Some(reports) = &leader.native_schedules {
-                return reports.iter().map(|report| report.name.clone()).collect();
-            }
-            if !leader.has(Feature::NativeWork) {
-                // A leader of an earlier release never reports them.
-                return Vec::new();
-            }
+        if let Some(reports) = leader.and_then(|leader| leader.native_schedules.as_ref()) {
+            return reports.iter().map(|report| report.name.clone()).collect();
         }
 
         let stored = self
@@ -323,7 +316,7 @@ impl ScheduleStatus {
     pub fn result(&self) -> Option<FinishedRun> {
         let tick = self.last_tick.as_ref()?.parse().ok()?;
         let text = self.message.as_deref().unwrap_or_default();
-        let (reason, message) = crate::former::split_stored_error(text);
+        let (reason, message) = text.split_once(": ").unwrap_or((text, ""));
         Some(FinishedRun {
             verdict: self.last_result?.with_reason(reason),
             reason: reason.to_owned(),
@@ -333,30 +326,24 @@ impl ScheduleStatus {
         })
     }
 
-    /// Returns the status as evidence for [`crate::schedule_state::evaluate`]. `None` if only a newer version knows its
-    /// state.
+    /// Returns the status as evidence for [`crate::schedule_state::evaluate`]. `None` if it has no state that this
+    /// version knows.
     #[must_use]
     pub fn stored(&self) -> Option<Stored> {
-        let evaluation = match (&self.state, &self.problem) {
-            (Some(state), None) => Evaluation::plain(Health::named(state)?),
-            (Some(state), Some(problem)) => Evaluation {
-                health: Health::named(state)?,
+        let health = Health::named(self.state.as_ref()?)?;
+        let evaluation = match &self.problem {
+            None => Evaluation::plain(health),
+            Some(problem) => Evaluation {
+                health,
                 problem: Some(ProblemKind::named(&problem.reason).unwrap_or(ProblemKind::Other)),
                 message: problem.message.clone(),
                 tick: problem.tick.as_ref().and_then(|tick| tick.parse().ok()),
                 lost_pod: None,
             },
-            // An operator of 0.1.0-alpha.2 wrote no state.
-            (None, _) => {
-                let report =
-                    crate::former::report(self.next_tick.as_deref(), self.paused, self.result());
-                crate::schedule_state::evaluate_results(&self.name, &report)
-            }
         };
         Some(Stored {
             evaluation,
             next: self.next_tick.as_ref().and_then(|next| next.parse().ok()),
-            missed: self.missed.map_or(0, i64::unsigned_abs),
         })
     }
 }

@@ -55,7 +55,6 @@ fn stored(health: Health) -> Stored {
     Stored {
         evaluation: Evaluation::plain(health),
         next: Some(at(DAY)),
-        missed: 0,
     }
 }
 
@@ -136,42 +135,6 @@ fn a_missed_tick_needs_attention_until_the_next_success() {
     report.results = vec![result(DAY + 200, Verdict::Done, "")];
     report.done = 2;
     assert_eq!(health(&report, DAY + 300), Health::Ok);
-}
-
-#[test]
-fn a_tick_that_a_leader_of_alpha_2_only_counts_is_missed_too() {
-    let mut report = ScheduleStatus {
-        next: Some(at(2 * DAY)),
-        handled_until: None,
-        missed: 1,
-        ..nightly()
-    };
-    let again = |report: &ScheduleStatus, stored| {
-        let stored = Some(stored);
-        let evidence = Evidence {
-            stored,
-            ..evidence(Some(report))
-        };
-        evaluate(evidence, at(DAY + 300))
-    };
-    let evaluation = again(&report, stored(Health::Overdue));
-    assert_eq!(
-        (evaluation.health, evaluation.tick),
-        (Health::Missed, Some(at(DAY)))
-    );
-    let not_due = Stored {
-        next: report.next,
-        ..stored(Health::Ok)
-    };
-    assert_eq!(again(&report, not_due).health, Health::Ok);
-    let stored = Stored {
-        evaluation,
-        next: report.next,
-        missed: 1,
-    };
-    assert_eq!(again(&report, stored.clone()).health, Health::Missed);
-    report.results = vec![result(DAY + 200, Verdict::Done, "")];
-    assert_eq!(again(&report, stored).health, Health::Ok);
 }
 
 #[test]

@@ -129,7 +129,7 @@ fn current_problems<'a>(
     };
 
     let mut current = BTreeMap::new();
-    let own = status.problems.iter().chain(&status.more_problems);
+    let own = status.problems.iter();
     for problem in own.chain(&file.operator_state.workload_problems) {
         let path = problem.path.as_deref().unwrap_or_default();
         if problem.reason.severity() > Severity::Hint

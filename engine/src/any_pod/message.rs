@@ -93,7 +93,7 @@ pub struct Answer {
     pub ticket: u64,
     /// Whether the last runs in its app have failed.
     pub is_failing: bool,
-    /// Whether its app works without a port. Agents up to 0.5.0 then do not answer.
+    /// Whether its app works without a port.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_no_port: bool,
     /// Room for commands, if its container has a memory limit.

@@ -136,7 +136,6 @@ impl Core {
             revisions: run
                 .is_some_and(Run::was_tried)
                 .then_some(&self.file.revisions),
-            is_repair: run.is_some_and(|run| run.repairs().is_some()),
             limit: limit as usize,
             leader: &self.config.member,
             leader_calls: has_capacity.then(|| self.concurrency.calls(CallKind::App)),
@@ -168,9 +167,6 @@ impl Core {
             }
             Placement::Nowhere => {
                 let message = self.describe_no_pod(active.schedule());
-                if run.is_some_and(|run| self.wants_other_leader(active.schedule(), run, now)) {
-                    self.notify(EngineUpdate::OtherWorkloadWanted);
-                }
                 // Nothing can start, so the attempt needs no claim in the ledger, and has no nonce.
                 if let Some(run) = self.run_mut(&key, &id) {
                     let nonce = String::new();
@@ -196,7 +192,7 @@ impl Core {
     }
 
     fn describe_no_pod(&self, schedule: &Schedule) -> String {
-        let advice = "scale it above 0, or restart it to update its agents";
+        let advice = "scale it above 0";
         if self.missing_routes.of(&schedule.name).is_some() {
             let others = self.workloads_to_ask(schedule).join(", ");
             format!("the ready pods lack the route, and no pod of {others} is ready: {advice}")

@@ -197,9 +197,6 @@ pub enum EngineUpdate {
     ClaimDropped(String),
     /// A retry is due, and this pod is outdated. The agent should step down.
     NewerPodWanted,
-    /// This pod's app lacks the route of a run, and no pod of another workload takes runs. Their agents may be too old
-    /// for that, but they can lead. The agent should step down.
-    OtherWorkloadWanted,
     /// A revision of a workload lacks the route of a schedule, so the others get its runs.
     RouteMissing {
         /// Name of the schedule.

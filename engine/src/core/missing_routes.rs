@@ -3,19 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
-use jiff::Timestamp;
 
 use super::{Action, Core, EngineUpdate};
 use crate::runs::missing_route::Callee;
-use crate::runs::{Run, elapsed};
 use crate::safeguards::Rule;
-
-/// How long after a 404 leaders step down for another workload. Each term restarts the count of attempts without a pod,
-/// so without this limit the run would never fail.
-const STEP_DOWN_WITHIN: Duration = Duration::from_mins(1);
 
 /// Revisions that lack the route of a schedule, by its name.
 #[derive(Debug, Default)]
@@ -25,7 +18,6 @@ pub(super) struct MissingRoutes(BTreeMap<Arc<str>, MissingRoute>);
 struct MissingRoute {
     target: Target,
     lacking: BTreeSet<Callee>,
-    latest_answer: Option<Timestamp>,
 }
 
 impl MissingRoutes {
@@ -52,26 +44,6 @@ impl Core {
     pub(super) fn needs_placement(&self, schedule: &Schedule) -> bool {
         let mut lacking = self.missing_routes.of(&schedule.name).into_iter().flatten();
         schedule.is_spread() || lacking.any(|callee| callee.is(&self.config.member))
-    }
-
-    /// Returns whether to step down for a run that no runner takes. An agent of an older release can only run it
-    /// as leader.
-    pub(super) fn wants_other_leader(
-        &self,
-        schedule: &Schedule,
-        run: &Run,
-        now: Timestamp,
-    ) -> bool {
-        if schedule.is_spread() {
-            return false;
-        }
-        if !run.was_routed() {
-            // The next leader asks its own app, so the limit starts with that answer.
-            return true;
-        }
-        let route = self.missing_routes.0.get(schedule.name.as_str());
-        let latest_answer = route.and_then(|route| route.latest_answer);
-        latest_answer.is_some_and(|at| elapsed(at, now) <= STEP_DOWN_WITHIN)
     }
 
     /// Returns the workloads that may run a schedule, and whose newest revision is not known to lack its route.
@@ -140,10 +112,7 @@ impl Core {
             .or_insert_with(|| MissingRoute {
                 target: active.schedule().target.clone(),
                 lacking: BTreeSet::new(),
-                latest_answer: None,
             });
-        let answer = run.missing_route().map(|outcome| outcome.at);
-        route.latest_answer = route.latest_answer.max(answer);
         for callee in lacking {
             let workload = callee.workload.clone();
             if route.lacking.insert(callee) {

@@ -49,8 +49,6 @@ pub(super) struct Requirements<'a> {
     pub(super) avoid: Option<&'a str>,
     /// Revisions of the app, if this is a retry. A rollout deletes the pods of outdated ones next.
     pub(super) revisions: Option<&'a BTreeMap<String, Revision>>,
-    /// Whether the run needs the key of an earlier one. Runners before 0.2.0 would send a new key.
-    pub(super) is_repair: bool,
     /// Whether the run is a request to the app.
     pub(super) needs_port: bool,
     /// Number of open commands by process, if the run is one too.
@@ -181,8 +179,6 @@ impl RunnerPool {
 
         // The lowest rank wins, and an earlier element weighs more.
         let rank = |is_failing: bool, member: &Member, calls: usize, process: &str| {
-            // Agents before 0.2.0 cannot repair. They are those that send no heartbeats.
-            let cannot_repair = requirements.is_repair && !member.sends_heartbeats;
             let is_outdated = requirements.revisions.is_some_and(|revisions| {
                 revisions
                     .get(&member.revision)
@@ -191,7 +187,6 @@ impl RunnerPool {
             let made_previous_attempt = requirements.avoid == Some(&member.pod);
             let last_choice = self.chosen.get(process);
             (
-                cannot_repair,
                 is_failing,
                 is_outdated,
                 made_previous_attempt,
@@ -335,7 +330,6 @@ mod tests {
         runner_pool.choose(&"a".into(), Some("other"));
         let requirements = Requirements {
             revisions: None,
-            is_repair: false,
             needs_port: true,
             commands: None,
             workloads: &[],

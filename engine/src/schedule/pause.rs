@@ -15,8 +15,8 @@ use crate::runs::OutcomeKind;
 
 /// Returns the settings of a schedule. Requests of people do not change them.
 ///
-/// They have no field that 0.1.0-alpha.2 lacks. Otherwise a leader of that release would compute another [`digest`],
-/// and resume a paused schedule.
+/// The ledger stores their [`digest`] for a paused schedule. So a new field stays at its default here, or an upgrade
+/// would resume that schedule.
 fn settings(schedule: &Schedule) -> Schedule {
     let mut settings = Schedule {
         triggers: Vec::new(),

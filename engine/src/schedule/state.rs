@@ -17,7 +17,7 @@ const MAX_HANDLED_IDS: usize = 50;
 
 /// State of a schedule: the data of its record `m/<schedule>`.
 ///
-/// Leaders of older releases read it too, and discard a state that they cannot read. So add only optional fields.
+/// Leaders of the last release read it too, and discard a state that they cannot read. So add only optional fields.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -36,7 +36,7 @@ pub struct ScheduleState {
     /// Format 1 has used the key `owed` for something else.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub accepted: BTreeSet<Timestamp>,
-    /// Ticks that failed or were missed. Absent until there is one, and after a leader before 0.2.0.
+    /// Ticks that failed or were missed. Absent until there is one, and in a state that was stored before 0.2.0.
     #[serde(rename = "undone")]
     pub failed_ticks: Option<Box<FailedTicks>>,
     /// Time up to which a person has dismissed all of them.
@@ -52,7 +52,7 @@ pub struct ScheduleState {
     pub disabled: Option<String>,
     /// Hash of the settings with which a failure paused the schedule.
     pub paused: Option<String>,
-    /// Hash of the job of a paused or disabled schedule. Leaders before 0.2.0 know only the two hashes above.
+    /// Hash of the job of a paused or disabled schedule. A state from before 0.2.0 has only the two hashes above.
     pub stopped_job: Option<String>,
     /// Results of the last backfills, the newest first.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -67,7 +67,7 @@ pub struct ScheduleState {
     #[serde(default, with = "stored_results")]
     results: VecDeque<FinishedRun>,
     /// Plain successes before `results`, the newest first. Each has the milliseconds from its tick to the next tick in
-    /// the list, and to its end. A leader of 0.1.0-alpha.2 drops them.
+    /// the list, and to its end.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     earlier: VecDeque<(i64, i64)>,
     /// End of the last successful run, once `results` has none any more.
@@ -78,7 +78,7 @@ pub struct ScheduleState {
     /// Number of runs that failed or have no known result.
     #[serde(default)]
     pub failed: u64,
-    /// Number of cancelled runs. Leaders of earlier releases count them as failed.
+    /// Number of cancelled runs.
     #[serde(default, skip_serializing_if = "is_default")]
     pub cancelled: u64,
     /// Number of ticks that were skipped because an earlier run was still open.

@@ -74,7 +74,7 @@ impl OtherRevisions {
             (Some(position), Some(owner)) => {
                 position.owner == *owner && Some(&position.number) > numbers.get(owner)
             }
-            // Operators up to 0.2.0 write no positions.
+            // A file without positions says only which revisions are outdated.
             _ => own.is_some() && !is_own_run_current && !revision.outdated,
         };
         let newer = runs.iter().filter(|(revision, _)| is_newer(revision));

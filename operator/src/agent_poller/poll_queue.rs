@@ -12,6 +12,7 @@ use std::{
 
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus};
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::role_move::MoveDetails;
 use cabloy_plan::PollResult;
 use jiff::Timestamp;
@@ -340,9 +341,12 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
         guard.trimmed = 0;
     }
 
-    // Messages may contain counts or durations. The next write of the status includes them.
+    // Messages may contain counts or durations. The next write of the status includes them. But those of the leader's
+    // duties and of a step name the job or startup in question, which should not wait for that.
     for problem in &mut part.problems {
-        problem.message.clear();
+        if problem.reason.source() != Source::Leader && !problem.reason.has(Trait::Progress) {
+            problem.message.clear();
+        }
     }
     for master in part
         .election

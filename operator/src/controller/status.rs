@@ -158,8 +158,7 @@ impl StatusBuilder<'_> {
         let types = conditions_of_applied(validated);
         self.findings = record_applied(&mut self.status, validated, applied, observed, self.now);
         self.add_agent_findings(&types);
-        self.findings
-            .extend(outdated_leader::outdated_leader(observed, validated));
+        outdated_leader::add_warning(&mut self.findings, observed, validated);
         self.findings
             .extend(agents::changed_images(observed, validated));
         agents::add_secret_advice(&mut self.findings, validated);

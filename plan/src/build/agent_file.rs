@@ -199,21 +199,6 @@ fn election(
     for master in former_sets.flat_map(|set| &mut set.masters) {
         *master = names.former_master(master);
     }
-
-    let written_ttl = validated
-        .spec
-        .agent
-        .as_ref()
-        .and_then(|agent| agent.election.as_ref()?.ttl);
-    if written_ttl.is_none() {
-        let answers: Vec<_> = observed.reports.values().map(PollResult::status).collect();
-        let current_ttl_ms = observed
-            .agent_file
-            .as_ref()
-            .map(|file| file.election.ttl_ms);
-        election.ttl_ms =
-            crate::former::default_ttl_ms(&answers, current_ttl_ms).unwrap_or(election.ttl_ms);
-    }
     election
 }
 

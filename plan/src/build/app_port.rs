@@ -67,7 +67,7 @@ pub(super) fn port(
     Some(last.unwrap_or(app.port()))
 }
 
-/// Returns the port for agents whose revision has none of its own, and for those of 0.1.0-alpha.2.
+/// Returns the port for agents whose revision has none of its own.
 pub(super) fn common_port(validated: &ValidatedCluster, observed: &ObservedState) -> u16 {
     if validated.spec.app.port.is_none() && !follows_manifests(validated, observed) {
         return DEFAULT_APP_PORT;

@@ -14,6 +14,7 @@ mod pod_template;
 
 use std::collections::BTreeSet;
 
+pub use self::agent_update::agent_update_advice;
 pub use self::open_migration::OpenMigration;
 use self::{
     conflicts::{check_conflicts, injectable_workload},

@@ -3,7 +3,6 @@
 //! The operator cannot read Secrets. But agents report when kubelet has updated the mounted passwords, as soon as the
 //! new ones have passed their test. Containers that started before that time still use the old ones.
 
-use cabloy_crds::{agent_status::AgentStatus, problem::ProblemKind};
 use jiff::Timestamp;
 
 use super::workload_revisions::is_newest;
@@ -35,8 +34,7 @@ pub(super) fn secrets_changed_since_start(
         let status = observed
             .reports
             .get(&pod.uid)
-            .and_then(PollResult::status)
-            .filter(|status| !lacks_login(status))?;
+            .and_then(PollResult::status)?;
         let updated_at = status.config.secrets_at?;
         let started = pod.container_starts.get(container)?;
         // Both times come from kubelet's clock. The start time has whole seconds.
@@ -53,12 +51,4 @@ pub(super) fn has_new_address(observed: &ObservedState) -> bool {
         .values()
         .filter_map(PollResult::status)
         .any(|status| status.config.has_new_address)
-}
-
-/// Agents up to release 0.3.0 report a change without a test. If it has locked them out, it would lock out new pods too.
-fn lacks_login(status: &AgentStatus) -> bool {
-    status
-        .problems
-        .iter()
-        .any(|problem| problem.reason == ProblemKind::WrongPassword)
 }

@@ -420,8 +420,7 @@ fn has_ready_leader(observed: &ObservedState) -> bool {
     })
 }
 
-/// Returns the most advanced report of a move. A report with details wins, because agents of release 0.1.0-alpha.2
-/// report none.
+/// Returns the most advanced report of a move. A report with details wins, because only that can verify the move.
 #[must_use]
 pub fn progress<'a>(
     observed: &'a ObservedState,

@@ -5,7 +5,7 @@
 //! to the wrong server. So shared files have the path that names the Secret itself, and each agent finds out where its
 //! pod has it.
 //!
-//! Agents of earlier releases cannot do that. So the connection's path stays wherever no pod can mistake it.
+//! A pod may mount a Secret only under the path of its connection. So that path stays wherever no pod can mistake it.
 
 use std::collections::BTreeMap;
 

@@ -66,7 +66,7 @@ pub(super) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observe
             continue;
         }
 
-        // Agents up to 0.3.0 name no pod. The oldest one stands for it, so a newer build still gets its warning.
+        // If the pod of the success is unknown, the oldest one stands for it, so a newer build still gets its warning.
         let position = position.unwrap_or(0);
         let digest = builds[position].digest;
         of_task.insert(revision.clone(), digest.to_owned());
@@ -130,7 +130,7 @@ pub fn changed_images(validated: &ValidatedCluster, observed: &ObservedState) ->
     changed
 }
 
-/// Returns the records of `before` that `file` still needs. Operators up to 0.3.0 also recorded tasks that had failed.
+/// Returns the records of `before` that `file` still needs. A stored record of a task that has failed is dropped.
 fn kept_images(
     before: &OperatorState,
     file: &AgentFile,

@@ -16,7 +16,6 @@ use cabloy_crds::{
     agent_config::{OperatorState, Revision, Startup, Target},
     agent_status::StartupState,
     digest::hex,
-    former,
     resource::StartupRun,
     task_id::TaskRevision,
 };
@@ -25,6 +24,7 @@ pub(super) use self::inputs::TaskInputs;
 use self::inputs::{commands_of, image_of};
 use super::workload_revisions::{is_newest, owner};
 use crate::{
+    former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
 };
@@ -126,22 +126,18 @@ fn new_task_revision(
     let written = written.as_ref();
     let image = image_of(validated, observed, revision);
     let hash = |text: &str| hex(&[image.as_bytes(), text.as_bytes()], 12);
+    let mut former = former::task_texts(written)?
+        .into_iter()
+        .map(|text| hash(&text));
     let text = serde_json::to_string(&written)?;
-    let former_text = written.map(former::task_text).transpose()?;
 
     if is_latest(image) {
-        // Operators up to 0.2.0 ignored the rollout. A revision that they have described does not run the task again.
         let described = described_revision(observed, task, &revision.hash);
-        let mut former = former_text.iter().chain([&text]).map(|text| hash(text));
-        let kept = former.find(|former| Some(former.as_str()) == described);
+        let kept = former.find(|code| Some(code.as_str()) == described);
         return Ok(kept.unwrap_or_else(|| hash(&format!("{text}{}", revision.hash))));
     }
-
-    // A task that has run under its former field names does not run again.
-    match former_text.as_deref().map(hash) {
-        Some(former) if is_known(observed, task, &former) => Ok(former),
-        _ => Ok(hash(&text)),
-    }
+    let kept = former.find(|code| is_known(observed, task, code));
+    Ok(kept.unwrap_or_else(|| hash(&text)))
 }
 
 /// Returns whether an image has the tag `latest` or none, and no digest.

@@ -33,7 +33,7 @@ pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
-use super::{Settings, role_moves::MoveNotice};
+use super::role_moves::MoveNotice;
 use crate::{
     boot_connections::BootClients,
     observed::ObservedState,
@@ -73,7 +73,6 @@ pub(super) fn plan(
     validated: &ValidatedCluster,
     wanted: &NamedClients,
     observed: &ObservedState,
-    settings: &Settings,
 ) -> Switchovers {
     let file = observed.agent_file.as_ref();
     let mut planner = Planner {
@@ -90,9 +89,9 @@ pub(super) fn plan(
     };
     planner.end_permits();
     planner.learn_active_servers();
-    let obstacles = planner.give_up_inexact(settings);
+    let obstacles = planner.give_up_inexact();
     planner.advance(&obstacles);
-    planner.finish(&obstacles, settings)
+    planner.finish(&obstacles)
 }
 
 struct Planner<'a> {
@@ -210,8 +209,8 @@ impl Planner<'_> {
     }
 
     /// Removes the active servers of clients whose edit cannot be exact. Their processes then use their own servers.
-    fn give_up_inexact(&mut self, settings: &Settings) -> BTreeMap<String, Obstacle> {
-        let obstacles = self.obstacles(settings);
+    fn give_up_inexact(&mut self) -> BTreeMap<String, Obstacle> {
+        let obstacles = self.obstacles();
         let state = &self.next.state;
 
         // An agent with a permit overwrites keys on the new server. So no process may use it before the withdrawal.
@@ -350,11 +349,7 @@ impl Planner<'_> {
         is_named(open, &self.validated.requests.abandoned_moves)
     }
 
-    fn finish(
-        mut self,
-        obstacles: &BTreeMap<String, Obstacle>,
-        settings: &Settings,
-    ) -> Switchovers {
+    fn finish(mut self, obstacles: &BTreeMap<String, Obstacle>) -> Switchovers {
         // If the commit wins against a withdrawal, the pods of the next edit borrow the new server.
         let state = &self.next.state;
         let may_become_active = state
@@ -385,7 +380,7 @@ impl Planner<'_> {
                 .any(|client| client.location.server == *to)
                 && state.open.iter().all(|open| open.to.server != *to)
         });
-        self.next.inexact = self.inexact_roles(obstacles, settings);
+        self.next.inexact = self.inexact_roles(obstacles);
         self.next
     }
 }

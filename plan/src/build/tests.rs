@@ -632,40 +632,6 @@ fn files_above_1_mib_are_refused_with_their_largest_part() {
 }
 
 #[test]
-fn the_default_lease_stays_long_while_an_agent_of_alpha_2_may_run() {
-    let lease = |spec: Value, before: u64, agent: Option<&str>| {
-        let validated = sound(&spec);
-        let mut observed = observed();
-        let mut file = agent_file(&build(&validated, &observed, &settings()).unwrap());
-        file.election.ttl_ms = before;
-        observed.agent_file = Some(file);
-        if let Some(version) = agent {
-            observed = pod_with(
-                AgentStatus {
-                    version: version.into(),
-                    ..with_token(1)
-                },
-                observed,
-            );
-        }
-        agent_file(&build(&validated, &observed, &settings()).unwrap())
-            .election
-            .ttl_ms
-    };
-    for (before, agent, after) in [
-        (10_000, None, 10_000),
-        (10_000, Some("0.1.0"), 10_000),
-        (10_000, Some("0.2.0"), 2_500),
-        (2_500, None, 2_500),
-        (2_500, Some("0.1.0"), 10_000),
-    ] {
-        assert_eq!(lease(json!({}), before, agent), after, "{before} {agent:?}");
-    }
-    let written = json!({ "agent": { "election": { "ttl": "3s" } } });
-    assert_eq!(lease(written, 10_000, Some("0.1.0")), 3_000);
-}
-
-#[test]
 fn the_former_port_of_vona_is_not_tried_if_another_container_declares_it() {
     let spec = json!({ "app": { "framework": "vona" }, "workloads": [{ "name": "web", "container": "app" }] });
     for (declared, fallback) in [(9000, Some(7002)), (7002, None)] {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::{
-    agent_status::{AgentStatus, ConnectionTest, Feature, Problem},
+    agent_status::{AgentStatus, ConnectionTest, Problem},
     problem::{ProblemKind, Severity},
     redis_edit::{RoleConnection, TestFailure},
 };
@@ -33,7 +33,7 @@ impl<'a> TestResults<'a> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for pod in observed.pods.iter().filter(|pod| !pod.terminating) {
             let status = observed.reports.get(&pod.uid).and_then(PollResult::status);
-            if let Some(status) = status.filter(|status| status.has(Feature::ConnectionTests)) {
+            if let Some(status) = status {
                 groups
                     .entry(pod.boot_config_map.as_deref().unwrap_or_default())
                     .or_default()

@@ -111,7 +111,7 @@ fn resolve_http(
         headers,
     } = http;
     agent_config::Target::Http(agent_config::HttpTarget {
-        // Agents encode it too, but those of 0.1.0-alpha.2 refuse their whole file otherwise.
+        // Agents encode it too, but the stored hash of a paused schedule covers this text.
         path: request_path::encode(path),
         method: method.unwrap_or_default(),
         body: body.clone(),

@@ -47,7 +47,7 @@ struct Args {
     /// Let nodes lose the API server, so that their pods keep old files.
     #[arg(long, requires = "engine", conflicts_with_all = ["nights", "releases"])]
     cut_nodes: bool,
-    /// Let nodes run out of memory, while some pods have an earlier release.
+    /// Let nodes run out of memory.
     #[arg(long)]
     full: bool,
     /// Continue after a violation, and count all violations.
@@ -87,7 +87,7 @@ impl Args {
         Ok(RuleSets {
             election: Rules::without(&election),
             engine,
-            full_nodes: self.full.then_some(FullNodes::RefuseEarlierReleases),
+            full_nodes: self.full.then_some(FullNodes::RefuseNobody),
             spreads: self.spread,
             scenario: self.scenario(),
             ..RuleSets::default()

@@ -111,12 +111,12 @@ pub enum Fault {
     Fill,
 }
 
-/// Whom a node without free memory refuses. The scripts of this release work there, and those of earlier ones do not.
+/// Whom a node without free memory refuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FullNodes {
-    /// Each second pod has an earlier release, until the faults end. Nodes stay full after that.
-    RefuseEarlierReleases,
-    /// All pods have an earlier release for good. This is the negative control.
+    /// Nobody, because our scripts work there. Nodes stay full after the faults end.
+    RefuseNobody,
+    /// All pods, for good. This is the negative control.
     RefuseAll,
 }
 

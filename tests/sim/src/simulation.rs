@@ -805,7 +805,7 @@ impl Simulation {
         if server.down || self.links[pod][node].requests_lost_until > self.now {
             return Ok(());
         }
-        if self.refuses_for_lack_of_memory(pod, node, request) {
+        if self.refuses_for_lack_of_memory(node, request) {
             self.log_event(|| format!("a{pod} .. n{node}  {call}: OOM"));
             let failure = Due::Failure {
                 pod,

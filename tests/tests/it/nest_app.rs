@@ -363,5 +363,5 @@ async fn commands_run_as_the_app_does_after_a_helper(stage: &Testbed, mei: &User
     mei.expect(&["run", "long"], 0, "").await;
     mei.expect(&["logs", "long"], 0, "as user 1000 in north")
         .await;
-    assert_eq!(agents(stage).await[0].more_problems, []);
+    assert_eq!(agents(stage).await[0].problems, []);
 }

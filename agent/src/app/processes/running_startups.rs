@@ -94,7 +94,7 @@ impl Processes {
         if let Some(startup) = running
             && startup.age(now) >= REPORT_AFTER
         {
-            status.more_problems.push(Problem {
+            status.problems.push(Problem {
                 reason: if is_serving {
                     ProblemKind::TenantStarting
                 } else {
@@ -200,7 +200,6 @@ mod tests {
         status
             .problems
             .iter()
-            .chain(&status.more_problems)
             .map(|problem| format!("{}: {}", problem.reason, problem.message))
             .collect()
     }

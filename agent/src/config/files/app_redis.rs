@@ -61,8 +61,8 @@ impl AppRedis {
 
     /// Names the app's own roles again where an edit has replaced them by `default`.
     ///
-    /// The file of an app with one connection names `default` for all work, because agents up to 0.2.0 need a file for
-    /// each role that it names. But after the removal of role `queue`, an old pod still has its jobs on that server.
+    /// The file of an app with one connection names `default` for all work. But after the removal of role `queue`,
+    /// an old pod still has its jobs on that server.
     pub(super) fn keep_own_roles(&self, file: &mut Arc<AgentFile>) {
         let has_own_roles = [QUEUE_ROLE, WORKER_ROLE, BROADCAST_ROLE]
             .iter()

@@ -16,7 +16,7 @@ use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::NodeError;
 
-/// Longest wait. Some changes have no entry, such as the report of a pod of an earlier release.
+/// Longest wait. Some changes have no entry, such as the report of a pod whose user may not add one.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// Time for which the reply may be later than the end of the wait.

@@ -1,7 +1,7 @@
 //! Decides which native schedules a rollout has lost. No I/O.
 //!
 //! The preload keeps old pods from deleting schedules, and writes them when a pod is ready. So the guard restores only
-//! beside pods that have no preload, one of release 0.3.0 or earlier, or one that lacks a private interface.
+//! beside pods that have no preload, or one that lacks a private interface.
 //!
 //! The guard must know which schedules the newest code wants. Only the app knows its configuration, but the guard can
 //! observe its pods. A pod that starts adds the schedules of its code. A pod that takes a tick of a schedule that its

@@ -56,11 +56,7 @@ fn unacknowledged_suspension(
     let running = schedules
         .iter()
         .find(|status| suspends(suspended, &status.name) && status.next.is_some())?;
-    let message = format!(
-        "{} is not suspended in all pods yet; pods of an earlier release need kubectl \
-         rollout restart",
-        running.name
-    );
+    let message = format!("{} is not suspended in all pods yet", running.name);
     Some(problem(ProblemKind::NotWatched, message))
 }
 

@@ -15,7 +15,7 @@ use crate::native::schedules::store::Keys;
 use crate::native::stored_json;
 use crate::redis::dial::Connection;
 
-/// Field of [`SavedResults::counted`]. Agents up to 0.5.0 take it for the cursor of an unknown queue, and delete it.
+/// Field of [`SavedResults::counted`].
 const COUNTED_FIELD: &str = "counted";
 
 /// Records and cursors. One write saves both, so each result counts once, also after a change of the leader.

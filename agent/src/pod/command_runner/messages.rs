@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::former;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
     COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind,
@@ -119,9 +118,9 @@ pub(super) enum Ending {
     },
     CannotStart {
         error: String,
-        /// Whether the program is missing. Runners of 0.5.0 leave it out.
-        #[serde(rename = "notFound")]
-        not_found: Option<bool>,
+        /// Whether the program is missing.
+        #[serde(rename = "notFound", default)]
+        not_found: bool,
     },
     /// The runner has not started it, but may do that later.
     Deferred { why: String },
@@ -199,17 +198,7 @@ impl LastLines {
 }
 
 impl Ending {
-    fn lacks_program(&self) -> bool {
-        match self {
-            Self::CannotStart { error, not_found } => {
-                not_found.unwrap_or_else(|| former::is_missing_program(error))
-            }
-            _ => false,
-        }
-    }
-
     pub(super) fn outcome(self, call: &Call) -> Outcome {
-        let lacks_program = self.lacks_program();
         let failed = |reason, message: &str| outcome_now(OutcomeKind::Failed, reason, message);
         let deferred = |reason, why: &str| Outcome {
             retry_after_ms: Some(DEFERRED_MS),
@@ -246,7 +235,10 @@ impl Ending {
                 CONNECTION_BROKE,
                 "ended with the app's container or with its runner",
             ),
-            Self::CannotStart { error, .. } if lacks_program => {
+            Self::CannotStart {
+                error,
+                not_found: true,
+            } => {
                 let message =
                     format!("{error}: the image has no such program, or its PATH lacks it");
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)

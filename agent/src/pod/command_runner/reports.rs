@@ -1,7 +1,6 @@
 //! What the app's container says about itself, apart from the ends of commands. No I/O.
 //!
-//! Each report has a connection of its own. So a process whose event loop is blocked can send one, and agents up to
-//! 0.5.0, which know only replies, get none.
+//! Each report has a connection of its own. So a process whose event loop is blocked can send one.
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::foreign_text::ForeignText;

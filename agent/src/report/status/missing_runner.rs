@@ -64,7 +64,7 @@ pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut Agen
         return;
     };
     status
-        .more_problems
+        .problems
         .push(problem(ProblemKind::NoRunner, message, None));
 }
 
@@ -104,7 +104,6 @@ mod tests {
         status
             .problems
             .iter()
-            .chain(&status.more_problems)
             .map(|problem| format!("{}: {}", problem.reason, problem.message))
             .collect::<Vec<_>>()
             .join("\n")

@@ -56,7 +56,7 @@ impl Overview {
         problems
     }
 
-    pub(super) fn more_problems(&self, config: &ConfigState) -> Vec<Problem> {
+    pub(super) fn pod_problems(&self, config: &ConfigState) -> Vec<Problem> {
         let mut problems = self.pod.history.problems();
         let tests = self.roles.connection_tests.borrow();
         problems.extend(self.pod.breakers.problems());

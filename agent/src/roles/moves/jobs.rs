@@ -37,7 +37,7 @@ struct Batch {
 }
 
 impl Route {
-    /// Returns the two hashes of jobs in transit. The second has the jobs that release 0.1.0-alpha.2 would misread.
+    /// Returns the two hashes of jobs in transit. The second has failed, repeatable and big jobs.
     fn hashes(&self) -> [String; 2] {
         ["moving", "moving:3"].map(|name| format!("{}{AGENT_INFIX}{name}", self.queues.root))
     }

@@ -5,12 +5,12 @@
 --         jobs that are left, the agent's report or an empty text, and the kind of move: jobs, rolling (jobs while pods
 --         use the old server) or other
 local agent, report, kind = ARGV[1], ARGV[6], ARGV[7]
-local holder, reporter = redis.call('GET', KEYS[1]), redis.call('HGET', KEYS[2], 'reporter')
--- An agent of release 0.1.0-alpha.2 writes no report. It would keep the lease after a `done` that leaves jobs behind.
-local is_mine = not holder or holder == agent or (kind ~= 'other' and holder ~= reporter)
+local holder = redis.call('GET', KEYS[1])
+local is_mine = not holder or holder == agent
 if is_mine then
   redis.call('SET', KEYS[1], agent, 'PX', ARGV[2])
   redis.call('HINCRBY', KEYS[2], 'moved', ARGV[4])
+  -- Until 0.8: agents of 0.6.0 take the lease from a holder that is not the reporter.
   redis.call('HSET', KEYS[2], 'reporter', agent)
   if report ~= '' then
     redis.call('HSET', KEYS[2], 'left', ARGV[5], 'report', report)
@@ -23,4 +23,4 @@ if is_mine then
 end
 local moved, left, done, verified, stored = unpack(redis.call('HMGET', KEYS[2], 'moved', 'left', 'done', 'verified', 'report'))
 local is_done = done and (kind == 'other' or (kind == 'jobs' and verified))
-return {is_mine and 1 or 0, tonumber(moved or 0), tonumber(left or 0), is_done and 1 or 0, (is_mine or holder == reporter) and stored}
+return {is_mine and 1 or 0, tonumber(moved or 0), tonumber(left or 0), is_done and 1 or 0, stored}

@@ -17,7 +17,7 @@ use crate::roles::transfer::{RETENTION, millis};
 /// Duration of the lease. If an agent dies, another one continues its moves after this time.
 const LEASE: Duration = Duration::from_secs(5);
 
-/// Ends a move. Agents of release 0.1.0-alpha.2 write `done` alone.
+/// Ends a move. A stored `done` without `verified` comes from no final search, so it does not count for jobs.
 const FINISH: &str =
     "redis.call('HSET', KEYS[1], 'done', 1, 'verified', 1, 'left', 0, 'report', ARGV[1])
 redis.call('UNLINK', KEYS[2])";

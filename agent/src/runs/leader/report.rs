@@ -81,10 +81,6 @@ impl Reporter {
                 tracing::info!("a retry is due, so a pod of the newest revision may lead");
                 self.runs.step_down_for_other_revision(self.runs.pod.time());
             }
-            EngineUpdate::OtherWorkloadWanted => {
-                tracing::info!("no pod with the route takes runs, so another workload may lead");
-                self.runs.step_down_for_other_revision(self.runs.pod.time());
-            }
             EngineUpdate::RouteMissing { schedule, workload } => {
                 tracing::info!(%schedule, workload, "the workload lacks the route");
             }

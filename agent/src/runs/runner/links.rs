@@ -262,7 +262,7 @@ impl Link {
     }
 }
 
-/// Serializes a message to all agents, and adds the id of its installation. Earlier releases ignore that field.
+/// Serializes a message to all agents, and adds the id of its installation.
 fn with_installation(message: &Message, id: &str) -> String {
     let mut json = serde_json::json!(message);
     for fields in json

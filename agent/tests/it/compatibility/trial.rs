@@ -134,7 +134,7 @@ fn evaluate_input(input: &Input, status: &AgentStatus) -> Option<Result<(), Stri
             delay.unsigned_abs().as_secs().abs_diff(*seconds) < 60
         }
         Input::Acl(_) => {
-            let problems = || status.more_problems.iter();
+            let problems = || status.problems.iter();
             let has_tried = status.counted_queues.is_some()
                 || problems().any(|problem| problem.path.as_deref() == Some("queues"));
             (report.done > 0 && (has_tried || !status.features.contains("queues"))).then_some(())?;
@@ -147,7 +147,7 @@ fn evaluate_input(input: &Input, status: &AgentStatus) -> Option<Result<(), Stri
     Some(
         is_good
             .then_some(())
-            .ok_or_else(|| format!("{report:?} {:?}", status.more_problems)),
+            .ok_or_else(|| format!("{report:?} {:?}", status.problems)),
     )
 }
 

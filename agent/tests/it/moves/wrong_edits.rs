@@ -87,7 +87,7 @@ async fn two_users_of_a_keyspace_name_each_other_and_its_jobs_move_only_after_a_
     for (agent, other) in [(&live, "installation copy"), (&copy, "installation live")] {
         agent
             .until("a warning", |status| {
-                status.more_problems.iter().any(|problem| {
+                status.problems.iter().any(|problem| {
                     problem.reason == ProblemKind::KeyspaceShared && problem.message.contains(other)
                 })
             })

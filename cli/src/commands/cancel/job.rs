@@ -24,9 +24,6 @@ const MAX_WAIT: Duration = Duration::from_mins(8);
 pub(super) async fn cancel(selector: JobSelector, args: &ClusterArgs) -> Result<(), Failure> {
     let cluster = args.connect().await?;
     let app = cluster.read(&cluster.resource().await?, 1).await?;
-    if let Some(obstacle) = app.obstacle_to_request(JobAction::Cancel, &selector) {
-        return Err(anyhow!(obstacle).into());
-    }
     queues::check_exists(&cluster, &app, &selector.queue).await?;
     let found = cluster
         .jobs(&app, &selector)

@@ -77,6 +77,5 @@ fn pod(agent: &AgentStatus) -> Pod {
         fault: None,
         ip: None,
         last_exit: None,
-        agent_release: None,
     }
 }

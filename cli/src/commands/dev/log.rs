@@ -180,7 +180,7 @@ impl Log {
     fn new_problem_lines(&mut self, agents: &BTreeMap<String, AgentStatus>) -> Vec<Line> {
         let problems: BTreeSet<_> = agents
             .values()
-            .flat_map(|agent| agent.problems.iter().chain(&agent.more_problems))
+            .flat_map(|agent| agent.problems.iter())
             .filter(|problem| !has_other_line(problem.reason))
             .cloned()
             .collect();

@@ -123,16 +123,6 @@ impl Obstacle {
         };
         json!({ "name": self.name(), "reason": reason, "message": self.message() })
     }
-
-    /// Returns the row by which scripts for 0.5.0 find a blocked workload among the changes.
-    fn former_row(&self) -> Option<Row> {
-        match self {
-            Self::Workload(_, blocked) => {
-                Some(Section::Pods.row(self.name(), format!("stays: {blocked}")))
-            }
-            Self::Secret(_) => None,
-        }
-    }
 }
 
 /// All that an apply would do, and all that stands in its way.
@@ -152,12 +142,7 @@ impl Report {
     }
 
     pub(super) fn changes_json(&self) -> Value {
-        let former = self.obstacles.iter().filter_map(Obstacle::former_row);
-        self.sorted_rows()
-            .into_iter()
-            .map(Row::to_json)
-            .chain(former.map(|row| row.to_json()))
-            .collect()
+        self.sorted_rows().into_iter().map(Row::to_json).collect()
     }
 
     pub(super) fn errors_json(&self) -> Value {

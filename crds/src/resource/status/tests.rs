@@ -24,13 +24,12 @@ fn a_reader_of_the_status_gets_the_evaluation_of_the_operator() {
         tick: TICK.parse().ok(),
         ..Evaluation::plain(Health::Missed)
     };
-    let mut status = schedule(json!({"missed": 2}));
+    let mut status = schedule(json!({}));
     for evaluation in [missed, Evaluation::plain(Health::Ok)] {
         status = status.with(&evaluation);
         let expected = Stored {
             evaluation,
             next: NEXT.parse().ok(),
-            missed: 2,
         };
         assert_eq!(status.stored(), Some(expected));
     }
@@ -47,21 +46,10 @@ fn a_state_of_a_newer_version_is_no_evidence_but_its_problem_needs_attention() {
 }
 
 #[test]
-fn a_status_without_a_state_is_evaluated_by_its_last_result() {
-    for (fields, expected) in [
-        (json!({}), Health::NotRunYet),
-        (json!({"lastResult": "Done"}), Health::Ok),
-        (json!({"lastResult": "Done", "paused": false}), Health::Ok),
-        (json!({"lastResult": "Unknown"}), Health::Unknown),
-        (json!({"lastResult": "Failed: ServerError"}), Health::Failed),
-        (
-            json!({"lastResult": "Failed", "paused": true}),
-            Health::Paused,
-        ),
-    ] {
-        let stored = schedule(fields.clone()).stored().unwrap();
-        assert_eq!(stored.evaluation.health, expected, "{fields}");
-    }
+fn a_status_without_a_state_keeps_its_last_result_but_is_no_evidence() {
+    let status = schedule(json!({"lastResult": "Failed: ServerError"}));
+    assert_eq!(status.result().unwrap().verdict, Verdict::Failed);
+    assert_eq!(status.stored(), None);
 }
 
 #[test]
@@ -88,15 +76,12 @@ fn the_message_of_the_last_run_begins_with_its_reason() {
 }
 
 #[test]
-fn stored_native_schedules_count_until_a_leader_that_watches_them_has_read_them() {
+fn stored_native_schedules_count_until_a_leader_has_read_them() {
     let schedules = json!({"schedules": [{"name": "pay"}, {"name": "app/shop.old"}]});
     let status: CabloyClusterStatus = serde_json::from_value(schedules).unwrap();
     assert_eq!(status.native_names(None), ["app/shop.old"]);
 
     let mut leader = AgentStatus::default();
-    assert!(status.native_names(Some(&leader)).is_empty());
-
-    leader.features.insert(Feature::NativeWork.name().into());
     assert_eq!(status.native_names(Some(&leader)), ["app/shop.old"]);
 
     leader.native_schedules = Some(vec![agent_status::ScheduleStatus {

@@ -23,17 +23,11 @@ fn acknowledging(suspended: bool) -> ScheduleStatus {
 
 #[test]
 fn a_schedule_is_suspended_when_its_leader_has_stopped_it_or_none_reports() {
-    // Agents before 0.2.0 report no requests.
-    let without_tick = ScheduleStatus {
-        next: None,
-        ..nightly()
-    };
     for (report, expected) in [
         (None, Health::Suspended),
         (Some(acknowledging(false)), Health::Ok),
         (Some(acknowledging(true)), Health::Suspended),
         (Some(nightly()), Health::Ok),
-        (Some(without_tick), Health::Suspended),
     ] {
         let evidence = Evidence {
             is_suspended: true,
@@ -118,29 +112,6 @@ fn a_stored_status_without_a_next_tick_never_becomes_overdue() {
 fn a_stored_status_says_when_it_becomes_overdue() {
     let left = stored(Health::Ok).overdue_in(at(DAY - 10));
     assert_eq!(left, Some(Duration::from_secs(85)));
-}
-
-#[test]
-fn a_count_of_missed_ticks_that_has_not_risen_shows_no_new_one() {
-    for (state, stored_count, reported_count) in [
-        (Health::Failed, 1, 1),
-        // Redis has lost the count.
-        (Health::Missed, 1, 0),
-    ] {
-        let report = ScheduleStatus {
-            next: Some(at(2 * DAY)),
-            missed: reported_count,
-            ..nightly()
-        };
-        let mut stored = stored(state);
-        stored.missed = stored_count;
-        stored.evaluation.tick = Some(at(DAY));
-        let evidence = Evidence {
-            stored: Some(stored),
-            ..evidence(Some(&report))
-        };
-        assert_eq!(evaluate(evidence, at(DAY + 100)).health, Health::Ok);
-    }
 }
 
 #[test]

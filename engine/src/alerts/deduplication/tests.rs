@@ -317,7 +317,7 @@ fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
     {
         let mut world = World::new(0);
         let problems = json!([{"reason": kind, "path": "place", "message": "the advice"}]);
-        world.status.more_problems = serde_json::from_value(problems).unwrap();
+        world.status.problems = serde_json::from_value(problems).unwrap();
         assert!(world.lines(0).is_empty());
         assert!(world.lines(150).is_empty());
         assert_eq!(world.lines(300), [format!("Warning {kind} place")]);
@@ -330,7 +330,7 @@ fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
 fn a_problem_of_redis_comes_before_one_of_the_app() {
     let mut world = World::new(0);
     let problems = ["QueueStuck", "RedisFull"].map(|kind| json!({"reason": kind, "message": ""}));
-    world.status.more_problems = serde_json::from_value(json!(problems)).unwrap();
+    world.status.problems = serde_json::from_value(json!(problems)).unwrap();
     assert!(world.lines(0).is_empty());
     assert_eq!(
         world.lines(300),

@@ -23,24 +23,18 @@ fn lead(records: Records, now: i64) -> Term {
 }
 
 #[test]
-fn leaders_step_down_for_a_workload_without_pods_until_the_run_fails() {
+fn a_run_fails_if_the_only_other_workload_has_no_pod() {
     let mut term = lead(Records::new(), 500);
     term.wake(HOUR);
     term.take();
     let call = term.calls[0].clone();
     term.end_with_reason(&call, OutcomeKind::NotStarted, NOT_IN_THIS_VERSION);
 
-    let mut step_downs = 0;
     for second in 1..=900 {
         term.wake(HOUR + second * 1_000);
         term.take();
-        if term.updates.contains(&EngineUpdate::OtherWorkloadWanted) {
-            step_downs += 1;
-            term = lead(term.records.clone(), term.now);
-        }
     }
 
-    assert!((2..=30).contains(&step_downs), "{step_downs}");
     let finished = term.updates.iter().find_map(|update| match update {
         EngineUpdate::RunFinished { id, result, .. } => Some((id.as_str(), result.reason.as_str())),
         _ => None,
@@ -116,16 +110,4 @@ fn the_leader_remembers_a_404_until_the_target_is_edited_or_the_revision_is_gone
         file.schedules[0].target = serde_json::from_value(target).unwrap();
     };
     assert_eq!(calls_after(edit_target), 1);
-}
-
-#[test]
-fn a_leader_that_remembers_a_404_steps_down_if_no_runner_takes_a_later_tick() {
-    let mut term = done_by_a_worker();
-    for (second, steps_down) in [(0, false), (1, false), (2, true)] {
-        term.pass(2 * HOUR + second * 1_000);
-        assert_eq!(
-            term.updates.contains(&EngineUpdate::OtherWorkloadWanted),
-            steps_down
-        );
-    }
 }

@@ -188,29 +188,9 @@ fn a_run_without_a_ready_pod_names_the_workload_and_is_tried_again_after_five_se
     let mut term = spread(&["a"], &["worker"], 1);
     term.pass(HOUR);
     term.pass(HOUR + 1_000);
-    let cause = "no pod of worker is ready: scale it above 0, or restart it to update its agents";
+    let cause = "no pod of worker is ready: scale it above 0";
     assert_eq!(term.status().delayed.unwrap().cause, cause);
-    assert!(!term.updates.contains(&EngineUpdate::OtherWorkloadWanted));
 
     let started = [(); 5].map(|()| starts(&term.with_runners(&[("w", "h")])).len());
     assert_eq!(started, [0, 0, 0, 0, 1]);
-}
-
-#[test]
-fn a_repair_avoids_a_runner_that_is_too_old_to_keep_the_key() {
-    let mut term = spread(&["a"], &["web", "worker"], 9);
-    term.pass(HOUR);
-    term.answer(OutcomeKind::Failed);
-
-    // The runner sends no heartbeats, as before 0.2.0. It would get any other run before a failing leader.
-    term.core.set_failing(true);
-    term.offer("w", "h");
-    let repair = Backfill {
-        id: "fix".to_owned(),
-        from: at(0),
-        to: at(2 * HOUR),
-        accepted_at: None,
-    };
-    term.edit(|file| file.schedules[0].repairs.push(repair));
-    assert_eq!(term.answer(OutcomeKind::Done), "01:00:00Z#2");
 }

@@ -21,7 +21,7 @@ fn next_release() -> Arc<AgentFile> {
     Arc::new(file)
 }
 
-/// Returns a result that ends the run. Agents up to 0.2.0 record a rejection like this too.
+/// Returns a result that ends the run.
 fn final_result(nonce: &str, kind: &str) -> RunResult {
     RunResult {
         nonce: nonce.to_owned(),

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_status::{self, AgentStatus, Problem, StartupState},
-    former,
     names::AGENT_PORT,
     problem::{ProblemKind, Source},
     resource::{LeaderStatus, StartupStatus},
@@ -84,24 +83,16 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
             .flat_map(|election| &election.next)
             .flat_map(|next| &next.masters)
             .filter_map(|master| master.problem.as_ref());
-        // An agent up to release 0.3.0 tries the new masters even if only new pods have their Secret.
-        let next = next.filter(|problem| {
-            problem.reason != ProblemKind::WrongPassword || !is_outdated(observed, pod)
+        // The operator evaluates the schedules and combines the results of a test itself.
+        let reported = status.problems.iter().filter(|problem| {
+            problem.reason.source() != Source::Schedule
+                && problem.reason != ProblemKind::RedisTestFailed
         });
-        // The operator combines the results of a test itself.
-        let more = status
-            .more_problems
-            .iter()
-            .filter(|problem| problem.reason != ProblemKind::RedisTestFailed);
-        let reported = status
-            .problems
-            .iter()
-            .filter(|problem| problem.reason.source() != Source::Schedule);
         let revision = observed
             .agent_file
             .as_ref()
             .and_then(|file| file.revisions.get(&status.revision.hash));
-        for problem in reported.chain(more).chain(next) {
+        for problem in reported.chain(next) {
             // A task that comes with its image may reach an old pod first. That must not fail the deploy.
             if problem.reason == ProblemKind::StartupFailed
                 && revision.is_some_and(|revision| revision.outdated)
@@ -242,7 +233,7 @@ fn recent_end<'a>(
 
 /// Returns the reason of the last attempt of the startup task that has failed in these pods.
 fn reason_of_failure<'a>(
-    problem: &'a Problem,
+    problem: &Problem,
     pods: &[&AgentPod],
     observed: &'a ObservedState,
 ) -> Option<&'a str> {
@@ -252,7 +243,6 @@ fn reason_of_failure<'a>(
         .flat_map(|status| &status.startups)
         .filter(|task| failed == Some(TaskId::Startup(&task.name)))
         .find_map(|task| task.reason.as_deref())
-        .or_else(|| former::reason_of_failed_startup(problem))
 }
 
 fn unreachable(observed: &ObservedState) -> Option<Finding> {
@@ -320,13 +310,6 @@ fn no_leader(observed: &ObservedState) -> Finding {
         .count()
     {
         0 if healthy.is_empty() => "no leader: no app passes its health check".to_owned(),
-        0 if healthy.iter().all(|status| status.revision.hash.is_empty())
-            && !observed.rollouts.is_empty() =>
-        {
-            "no leader: these agents are too old for Argo Rollouts: run kubectl rollout \
-             restart for the Deployment"
-                .to_owned()
-        }
         0 => match unfinished {
             Some(task) => format!("no leader: startup task {} is not done", task.name),
             None => "no leader: no healthy pod is ready for schedules yet".to_owned(),

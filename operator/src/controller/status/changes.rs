@@ -43,7 +43,7 @@ pub(super) fn update(
         let time = match changes.iter().rfind(|change| change.workload == workload) {
             Some(last) if last.revision.as_ref() == Some(&newest.hash) => continue,
             Some(_) => now,
-            // An earlier operator has recorded nothing, so this revision may be old.
+            // Nothing is recorded yet, so this revision may be old.
             None => first_pod(newest, observed).unwrap_or(now),
         };
         changes.push(ChangeStatus {

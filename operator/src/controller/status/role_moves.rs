@@ -20,11 +20,6 @@ use super::conditions::{Draft, draft};
 use super::{agents::lost_pod_advice, stuck_rollout::stuck_pod};
 use cabloy_crds::diagnosis::Finding;
 
-/// Error of a move that an agent of release 0.1.0-alpha.2 reports as done, without a verification.
-const UNVERIFIED: &str = "the move is not verified, because the agents are of an earlier \
-                          release, which leaves failed and repeatable jobs behind: update the \
-                          agents";
-
 /// Returns the open moves and their findings.
 pub(super) fn role_moves(
     validated: &ValidatedCluster,
@@ -75,14 +70,9 @@ fn report(
         .and_then(|progress| progress.details.clone())
         .unwrap_or_default();
     // An optional move ends by itself at an error, so nobody has to act.
-    let error = progress.filter(|_| !is_optional).and_then(|progress| {
-        let is_unverified = !rolling && progress.done && !progress.is_verified(data);
-        if is_unverified {
-            Some(UNVERIFIED)
-        } else {
-            progress.error.as_deref()
-        }
-    });
+    let error = progress
+        .filter(|_| !is_optional)
+        .and_then(|progress| progress.error.as_deref());
     let data = match data {
         MovedData::Jobs { .. } => "jobs",
         MovedData::Keys { .. } => "keys",
@@ -161,7 +151,7 @@ fn explain(
         && matches!(role_move.data, MovedData::Jobs { .. });
 
     let advice = match &details.doubt {
-        None if !details.needs_confirmation => return format!("{error}; or, {abandon}"),
+        None => return format!("{error}; or, {abandon}"),
         Some(Doubt::ActiveWorkers { addresses }) => {
             let pods = pods_at(addresses, observed);
             if !pods.is_empty() {
@@ -187,8 +177,7 @@ fn explain(
         Some(Doubt::SharedNewServer) => {
             format!("name another server or database; only if both shall share it, {confirm}")
         }
-        // The agent is of another release.
-        None | Some(Doubt::Unknown) => {
+        Some(Doubt::Unknown) => {
             format!("if they are this app's, and none of its workers still uses {from}, {confirm}")
         }
     };

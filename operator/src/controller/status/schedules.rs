@@ -9,7 +9,6 @@ use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::Schedule,
     agent_status::{self, FinishedRun},
-    former,
     problem::ProblemKind,
     resource::{RequestStatus, ScheduleStatus},
     schedule_state::{self, Evaluation, Evidence, Health, Place, evaluate},
@@ -68,13 +67,16 @@ pub(super) fn update(
         .iter()
         .map(|schedule| (&schedule.name, schedule))
         .collect();
-    let reports = observed.leader.as_deref().map(former::reports);
+    let reports = observed
+        .leader
+        .as_deref()
+        .map(agent_status::AgentStatus::schedules_by_name);
     let has_pod = has_pod(status, observed, before.values().copied());
     let mut evaluated = Vec::new();
     for (name, is_suspended) in wanted {
         let report = reports
             .as_ref()
-            .and_then(|reports| reports.get(name.as_str()));
+            .and_then(|reports| reports.get(name.as_str()).copied());
         let stored = before.get(name).copied();
         let mut evidence = Evidence {
             name,
@@ -114,19 +116,9 @@ pub(super) fn update(
         status.requests = RequestStatus::of(&file.operator_state.requests);
     }
     let mut findings = findings(&evaluated, identity, observed.leader.is_some());
-    findings.extend(observed.leader.as_deref().and_then(not_watched));
     let abandoned = status.requests.iter().filter_map(RequestStatus::hint);
     findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
     findings
-}
-
-/// Returns a hint if the leader only counts the native schedules.
-fn not_watched(leader: &agent_status::AgentStatus) -> Option<Finding> {
-    let message = "native schedules are not watched, because the leader's agent is of an \
-                   earlier release: update it with kubectl rollout restart";
-    let is_unwatched =
-        leader.guard.as_ref()?.schedules > 0 && !leader.has(agent_status::Feature::NativeWork);
-    is_unwatched.then(|| Finding::new(ProblemKind::NotWatched, message))
 }
 
 /// Returns whether the workloads have a pod. The pods of a new resource count before they have their agent.

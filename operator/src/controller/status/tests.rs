@@ -1127,33 +1127,51 @@ fn ready_names_what_a_rollout_waits_for_and_no_hint_without_an_end() {
 }
 
 #[test]
-fn a_leader_of_an_earlier_release_gets_a_warning_only_for_what_the_resource_uses() {
-    let healthy = |spec: &Value, leader: AgentStatus| {
-        let status = status_of(spec, &observed(vec![leader]), &rolled_out());
-        (
-            condition(&status, "AgentsHealthy"),
-            message(&status, "AgentsHealthy").to_owned(),
-        )
+fn agents_before_the_last_release_cause_one_warning_with_the_way_out() {
+    let problems = |spec: &Value, version: &str, boot: &str| {
+        let agents = [leader("a"), agent("b")].map(|agent| AgentStatus {
+            version: version.into(),
+            ..agent
+        });
+        let mut observed = observed(agents.into());
+        for pod in &mut observed.pods {
+            pod.boot_config_map = Some("old".into());
+        }
+        let mut live = live(2);
+        live.0["spec"]["template"]["metadata"]["annotations"][BOOT_CONFIG_MAP] = boot.into();
+        let notes = vec![WorkloadNotice::UpdateAvailable {
+            current: "agent:1".into(),
+            available: "agent:2".into(),
+        }];
+        let outcome = WorkloadOutcome::Applied {
+            live: live.clone(),
+            notes,
+        };
+        let applied = applied(outcome);
+        observed.workloads = [(applied.workloads[0].0.clone(), Some(live))].into();
+        let status = status_of(spec, &observed, &applied);
+        assert!(condition(&status, "Ready").starts_with("True"));
+        let [problem] = &status.problems[..] else {
+            panic!("{:?}", status.problems);
+        };
+        format!("{}: {}", problem.reason, problem.message)
     };
-    assert!(healthy(&json!({}), leader("a")).0.starts_with("True"));
-    let app = json!({ "framework": "cabloy4", "headers": [{ "name": "Host", "value": "shop" }] });
-    let spec = json!({ "app": app, "history": { "runs": 10 } });
-    let (state, text) = healthy(&spec, leader("a"));
-    assert_eq!(state, "False:OutdatedLeader");
-    assert!(text.contains("ignores headers, history:"), "{text}");
-    let features = agent_status::Feature::names();
-    let mut new = AgentStatus {
-        features,
-        ..leader("a")
-    };
-    assert!(healthy(&spec, new.clone()).0.starts_with("True"));
-    new.more_problems
-        .push(problem(ProblemKind::NotDelivered, "receivers.ops"));
-    assert_eq!(healthy(&spec, new).0, "False:NotDelivered");
+    let restart = "kubectl rollout restart deployment/web --namespace prod";
+    let manual = json!({ "agent": { "update": "Manual" } });
+    for (spec, boot, end) in [
+        (&json!({}), "old", format!("to update it, run {restart}")),
+        (&manual, "old", format!("WithRollout, and run {restart}")),
+        (&json!({}), "new", "finish, which replaces it".to_owned()),
+    ] {
+        let text = problems(spec, "0.5.0", boot);
+        assert!(text.starts_with("OutdatedLeader: pod a has agent 0.5.0"));
+        assert!(text.ends_with(&end), "{text}");
+    }
+    assert!(problems(&json!({}), "0.6.0", "old").starts_with("UpdateAvailable"));
 }
 
 #[test]
-fn a_schedule_with_shards_counts_once_and_an_old_leader_cannot_spread_it() {
+fn a_schedule_with_shards_counts_once() {
     let mut spec = scheduled(&["tick"]);
     (
         spec["schedules"][0]["shards"],
@@ -1172,14 +1190,13 @@ fn a_schedule_with_shards_counts_once_and_an_old_leader_cannot_spread_it() {
     let status = status_of(&spec, &observed(vec![agent]), &rolled_out());
     assert_eq!(status.schedule_summary.as_deref(), Some("0/1 ok, 1 failed"));
     assert_eq!(status.schedules.len(), 2);
-    assert!(message(&status, "AgentsHealthy").contains("ignores runOn"));
 }
 
 #[test]
 fn a_stuck_queue_is_a_warning_and_the_app_stays_ready() {
     let mut agent = leader("a");
     let stuck = problem(ProblemKind::QueueStuck, "queues.a");
-    agent.more_problems.push(stuck);
+    agent.problems.push(stuck);
     let status = status_of(&json!({}), &observed(vec![agent]), &rolled_out());
     assert_eq!(condition(&status, "AgentsHealthy"), "False:QueueStuck");
     assert!(condition(&status, "Ready").starts_with("True"));
@@ -1193,7 +1210,7 @@ fn advice_about_a_redis_server_is_a_warning_and_the_app_stays_ready() {
         .filter(|kind| kind.advice() == cabloy_crds::problem::Advice::Load)
     {
         let mut agent = leader("a");
-        agent.more_problems.push(problem(kind, "redis:6379"));
+        agent.problems.push(problem(kind, "redis:6379"));
         let status = status_of(&json!({}), &observed(vec![agent]), &rolled_out());
         assert_eq!(condition(&status, "RedisHealthy"), format!("False:{kind}"));
         assert!(condition(&status, "Ready").starts_with("True"));
@@ -1246,7 +1263,7 @@ fn a_resource_stays_ready_only_while_it_merely_grows() {
 #[test]
 fn each_open_problem_has_a_gauge_although_a_condition_names_one() {
     let mut leader = leader("a");
-    leader.more_problems = vec![
+    leader.problems = vec![
         problem(ProblemKind::QueueStuck, "mail"),
         problem(ProblemKind::JobsFailing, "bill"),
     ];

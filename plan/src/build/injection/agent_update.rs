@@ -3,10 +3,13 @@
 //! A new agent changes the pod template, which replaces all pods. An upgrade of the operator must not cause that. So
 //! with `agent.update: WithRollout`, the update waits until the user restarts the workload, or until it is down.
 
-use cabloy_crds::resource::AgentUpdate;
+use cabloy_crds::{CabloyClusterSpec, resource::AgentUpdate};
 
 use super::pod_template::Target;
-use crate::{observed::ObservedState, workload::LiveWorkload};
+use crate::{
+    observed::ObservedState,
+    workload::{LiveWorkload, WorkloadRef},
+};
 
 /// Returns whether the workload gets the agent of this operator now.
 ///
@@ -26,4 +29,26 @@ pub(super) fn updates_agent_now(
     let update = validated.agent.as_ref().map(|agent| agent.update);
     let is_replacing_pods = is_restarting || live.is_down(target.workload.reference.kind);
     update == Some(AgentUpdate::WithRollout) && is_replacing_pods
+}
+
+/// Returns what a person does to give these workloads the operator's agent. It ends with the command.
+#[must_use]
+pub fn agent_update_advice(
+    spec: &CabloyClusterSpec,
+    namespace: &str,
+    workloads: &[WorkloadRef],
+) -> String {
+    let update = spec.agent.as_ref().and_then(|agent| agent.update);
+    let first = match update {
+        Some(AgentUpdate::Manual) => "set agent.update to WithRollout, and run",
+        Some(AgentUpdate::WithRollout) | None => "run",
+    };
+    let names: Vec<_> = workloads
+        .iter()
+        .map(|WorkloadRef { kind, name }| format!("{}/{name}", kind.as_str().to_lowercase()))
+        .collect();
+    format!(
+        "{first} kubectl rollout restart {} --namespace {namespace}",
+        names.join(" ")
+    )
 }

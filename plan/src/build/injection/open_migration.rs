@@ -13,7 +13,6 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::build::boot_config_map::stored_commands;
 use crate::{
-    former,
     observed::{ObservedRevision, ObservedState, PollResult},
     pod::AgentPod,
     validate::{ValidatedCluster, has_revision_tasks},
@@ -49,9 +48,8 @@ pub(super) fn find(
         .filter(|pod| pod.agent_runs)
         .filter_map(|pod| {
             let status = observed.reports.get(&pod.uid).and_then(PollResult::status);
-            let running = status.and_then(|status| {
-                deadline_of_task(status).max(deadline_of_step(pod, status, live))
-            });
+            let running = status
+                .and_then(|status| deadline_of_task(status).max(deadline_of_step(status, live)));
             let deadline = match running {
                 Some(deadline) => deadline,
                 None if is_first_of_image(pod, live, observed)
@@ -111,7 +109,9 @@ fn may_begin(
     status: Option<&AgentStatus>,
     observed: &ObservedState,
 ) -> bool {
-    let boot = status.map_or(BootState::Starting, former::boot_state);
+    let boot = status
+        .and_then(|status| status.boot)
+        .unwrap_or(BootState::Starting);
     let has_failed_task = observed.problem(pod, ProblemKind::StartupFailed).is_some();
     if boot == BootState::Failed || has_failed_task || pod.fault.is_some() {
         return false;
@@ -169,16 +169,8 @@ fn deadline_of_task(status: &AgentStatus) -> Option<Timestamp> {
 }
 
 /// Returns the end of the wait for a migration by `fileVersion`. Such a step has no timeout of its own.
-fn deadline_of_step(
-    pod: &AgentPod,
-    status: &AgentStatus,
-    live: &LiveWorkload,
-) -> Option<Timestamp> {
-    let since = match status.migrating_since {
-        Some(since) => since,
-        None if former::reports_migration(status) => pod.created,
-        None => return None,
-    };
+fn deadline_of_step(status: &AgentStatus, live: &LiveWorkload) -> Option<Timestamp> {
+    let since = status.migrating_since?;
     let limit = SignedDuration::from_secs(live.progress_deadline()).min(MAX_WAIT);
     since.checked_add(limit).ok()
 }

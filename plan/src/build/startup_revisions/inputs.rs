@@ -17,6 +17,7 @@ use serde_json::json;
 use super::{described_revision, is_finished, is_latest};
 use crate::{
     build::{boot_config_map::stored_commands, workload_revisions::app_container},
+    former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
 };
@@ -26,7 +27,7 @@ use crate::{
 pub(in crate::build) struct TaskInputs(BTreeMap<String, BTreeMap<String, String>>);
 
 impl TaskInputs {
-    /// Reads the current file. That of an operator up to 0.5.0 has no digests, but describes its revisions.
+    /// Reads the current file. A stored one may have no digests, but it describes its revisions.
     pub(in crate::build) fn read(validated: &ValidatedCluster, observed: &ObservedState) -> Self {
         let Some(file) = &observed.agent_file else {
             return Self::default();
@@ -125,14 +126,7 @@ fn is_edited(observed: &ObservedState, task: &Startup) -> bool {
         .iter()
         .flat_map(|file| &file.startups)
         .filter(|before| before.name == task.name)
-        .any(|before| {
-            // Operators up to 0.5.0 do not write this field.
-            let before = Startup {
-                has_default_retry: task.has_default_retry,
-                ..before.clone()
-            };
-            before != *task
-        })
+        .any(|before| !former::has_same_settings(before, task))
 }
 
 /// Returns whether a revision has failed in a way after which another attempt is safe.

@@ -14,7 +14,7 @@ use cabloy_crds::{
 };
 
 use super::{Planner, Register, SwitchoverReports, registers};
-use crate::{boot_connections::server_for_role, build::Settings, former};
+use crate::boot_connections::server_for_role;
 
 /// Reason why an edit is not exact.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,9 +25,9 @@ pub enum Obstacle {
     /// The resource disables the agents.
     #[error("pods have no agent")]
     NoAgents,
-    /// The operator injects agents that know no switchover, or some pods have their preload.
-    #[error("the agents are of an earlier release")]
-    EarlierAgents,
+    /// Some pods cannot borrow the active server, and have another one of their own.
+    #[error("some pods cannot switch with the others, and use another server")]
+    PodsCannotBorrow,
     /// Another resource has pods that would not switch at the same time.
     #[error("app.sharedWith names other resources, whose pods do not switch with these")]
     SharedKeys,
@@ -56,9 +56,9 @@ pub enum Obstacle {
 
 impl Planner<'_> {
     /// Returns the clients whose active server must be given up.
-    pub(super) fn obstacles(&self, settings: &Settings) -> BTreeMap<String, Obstacle> {
+    pub(super) fn obstacles(&self) -> BTreeMap<String, Obstacle> {
         let active = &self.next.state.active;
-        if let Some(obstacle) = self.obstacle_of_app(settings) {
+        if let Some(obstacle) = self.obstacle_of_app() {
             return active
                 .keys()
                 .map(|name| (name.clone(), obstacle.clone()))
@@ -126,14 +126,12 @@ impl Planner<'_> {
         obstacles
     }
 
-    fn obstacle_of_app(&self, settings: &Settings) -> Option<Obstacle> {
+    fn obstacle_of_app(&self) -> Option<Obstacle> {
         let validated = self.validated;
         if validated.app.framework == Framework::Generic {
             Some(Obstacle::GenericApp)
         } else if validated.agent.is_none() {
             Some(Obstacle::NoAgents)
-        } else if former::knows_no_switchover(&settings.agent_version) {
-            Some(Obstacle::EarlierAgents)
         } else if !validated.spec.app.shared_with.is_empty() {
             Some(Obstacle::SharedKeys)
         } else {
@@ -152,7 +150,7 @@ impl Planner<'_> {
                 register.names.contains(name) && client.location.server != register.from.server
             })
         {
-            return Some(Obstacle::EarlierAgents);
+            return Some(Obstacle::PodsCannotBorrow);
         }
 
         let clients = self.switched_clients(register);
@@ -224,7 +222,6 @@ impl Planner<'_> {
     pub(super) fn inexact_roles(
         &self,
         obstacles: &BTreeMap<String, Obstacle>,
-        settings: &Settings,
     ) -> BTreeMap<String, Obstacle> {
         let framework = self.validated.app.framework;
         let wanted = self.validated.connections();
@@ -256,7 +253,7 @@ impl Planner<'_> {
                 continue;
             }
             let obstacle = self
-                .obstacle_of_app(settings)
+                .obstacle_of_app()
                 .or_else(|| obstacles.get(role).cloned());
             inexact.insert(role.clone(), obstacle.unwrap_or(Obstacle::NoActiveServer));
         }

@@ -3,13 +3,6 @@
 use super::*;
 
 impl World {
-    /// Lets a leader from before 0.2.0 report on `pay`.
-    fn report_as_earlier_leader(&mut self, report: ScheduleStatus) {
-        let name = "pay".to_owned();
-        self.report(&[ScheduleStatus { name, ..report }]);
-        self.reconcile();
-    }
-
     /// Returns an operator that has bound a rerun of `migrate`, and the revision of that task without the rerun.
     fn with_rerun() -> (Self, String) {
         let mut world = Self::with_request(RERUN, "");
@@ -116,50 +109,4 @@ fn a_finished_rerun_applies_to_no_other_task_and_no_later_revision() {
     assert_eq!(world.deploy("first"), rerun);
     assert_eq!(world.file().revisions["first"].startups["seed"], code);
     assert!(!world.deploy("second").contains('~'));
-}
-
-#[test]
-fn only_a_result_with_the_id_of_a_request_ends_it_at_an_earlier_leader() {
-    for (id, state) in [("a", Finished), ("b", Open)] {
-        for mut world in both_kinds() {
-            let last_run = FinishedRun {
-                trigger: Some(id.into()),
-                backfill: Some(id.into()),
-                ..FinishedRun::done("2026-12-02T03:00:00Z".parse().unwrap())
-            };
-            world.report_as_earlier_leader(ScheduleStatus {
-                results: vec![last_run],
-                ..ScheduleStatus::default()
-            });
-            assert_eq!(world.state(), state, "{:?}", world.annotations);
-        }
-    }
-}
-
-#[test]
-fn an_earlier_leader_has_five_minutes_for_a_request_unless_it_is_busy_with_another() {
-    let running = |trigger: Option<&str>, backfill: Option<&str>| {
-        let run = json!({"tick": "2026-12-17T12:00:00Z", "attempt": 1, "trigger": trigger, "backfill": backfill});
-        ScheduleStatus {
-            runs: vec![serde_json::from_value(run).unwrap()],
-            ..ScheduleStatus::default()
-        }
-    };
-    let retrying = ScheduleStatus {
-        retry: Some("attempt 2".into()),
-        ..ScheduleStatus::default()
-    };
-    for (report, seconds, state) in [
-        (running(None, None), 300, Open),
-        (running(None, None), 301, Abandoned),
-        (running(Some("b"), None), 301, Open),
-        (running(None, Some("b")), 301, Open),
-        (retrying, 301, Open),
-    ] {
-        let mut world = World::with_request(TRIGGER, "pay/a");
-        world.report_as_earlier_leader(report.clone());
-        world.observed.at += jiff::SignedDuration::from_secs(seconds);
-        world.reconcile();
-        assert_eq!(world.state(), state, "{seconds} s: {report:?}");
-    }
 }

@@ -25,18 +25,10 @@ pub(super) fn needs_memory(request: &Request) -> bool {
 }
 
 impl Simulation {
-    pub(super) fn refuses_for_lack_of_memory(
-        &self,
-        pod: PodId,
-        node: NodeId,
-        request: &Request,
-    ) -> bool {
-        let has_earlier_release = match self.full_nodes {
-            None => false,
-            Some(FullNodes::RefuseEarlierReleases) => !self.calm && pod % 2 == 1,
-            Some(FullNodes::RefuseAll) => true,
-        };
-        has_earlier_release && self.nodes[node].full && needs_memory(request)
+    pub(super) fn refuses_for_lack_of_memory(&self, node: NodeId, request: &Request) -> bool {
+        self.full_nodes == Some(FullNodes::RefuseAll)
+            && self.nodes[node].full
+            && needs_memory(request)
     }
 
     /// Injects the next random fault.

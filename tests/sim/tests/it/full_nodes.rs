@@ -14,7 +14,7 @@ fn stats_of(worlds: u64, rules: RuleSets) -> Stats {
 
 fn with_full_nodes(rules: RuleSets) -> RuleSets {
     RuleSets {
-        full_nodes: Some(FullNodes::RefuseEarlierReleases),
+        full_nodes: Some(FullNodes::RefuseNobody),
         ..rules
     }
 }

@@ -224,7 +224,6 @@ pub fn assert_nothing_has_failed(shop: &Shop, pod: &str) {
     let has_only_hints = status
         .problems
         .iter()
-        .chain(&status.more_problems)
         .all(|problem| problem.reason.severity() == Severity::Hint);
     let has_no_failure = status.all_schedules().all(|schedule| schedule.failed == 0);
     assert!(has_only_hints && has_no_failure, "{}", json!(status));

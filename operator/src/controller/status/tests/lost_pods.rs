@@ -97,7 +97,7 @@ fn the_reason_of_a_failed_task_decides_whether_the_end_of_its_app_explains_it() 
             "migrate: ConnectionBroke: in the app",
             false,
         ),
-        (None, "migrate: ConnectionBroke: an agent of 0.5.0", true),
+        (None, "migrate: ConnectionBroke: only in the text", false),
     ] {
         let mut failing = leader("web-0");
         failing.startups.push(agent_status::StartupStatus {

@@ -29,10 +29,9 @@ fn advice(rolling: bool, details: &Value) -> String {
 
 #[test]
 fn each_cause_of_a_waiting_move_has_its_own_advice() {
-    let doubt = |kind: &str| json!({ "needsConfirmation": true, "doubt": { "kind": kind } });
+    let doubt = |kind: &str| json!({ "doubt": { "kind": kind } });
     let workers =
         |address: &str| json!({ "doubt": { "kind": "ActiveWorkers", "addresses": [address] } });
-    let earlier_release = json!({ "needsConfirmation": true });
     for (details, text, offers_confirmation) in [
         (workers("10.0.0.7"), "in pod web-0, and would not", false),
         (workers("10.0.0.7"), "/etc/cabloy/boot, or revert", false),
@@ -43,7 +42,6 @@ fn each_cause_of_a_waiting_move_has_its_own_advice() {
         (doubt("SharedOldServer"), "would take its data too", true),
         (doubt("SharedNewServer"), "name another server", true),
         (doubt("OfALaterRelease"), "none of its workers", true),
-        (earlier_release, "none of its workers", true),
         (json!({}), "the cause; or, to leave them", false),
     ] {
         let message = advice(false, &details);

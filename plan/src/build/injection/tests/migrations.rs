@@ -54,7 +54,6 @@ fn a_restart_waits_for_the_pod_that_migrates_until_a_deadline() {
         });
         json!({"startups": [task]})
     };
-    let of_0_5_0 = |message: &str| json!({"version": "0.5.0", "moreProblems": [{"reason": "NativeStartupRunning", "message": message}]});
     for (report, expected) in [
         (json!({}), None),
         (json!({"migratingSince": at(10)}), Some(610)),
@@ -62,14 +61,6 @@ fn a_restart_waits_for_the_pod_that_migrates_until_a_deadline() {
         (task("Running", "worker-1", "r1"), None),
         (task("Running", "web-1", ""), None),
         (task("Failed", "web-1", "r1"), None),
-        (
-            of_0_5_0("the app has been running startup a-version:databaseInit"),
-            Some(600),
-        ),
-        (
-            of_0_5_0("the app waits for the lock of startup a-version:databaseInit"),
-            None,
-        ),
     ] {
         assert_eq!(
             awaited_until(with_report(&report), 20),

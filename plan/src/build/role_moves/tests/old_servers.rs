@@ -1,6 +1,6 @@
 //! Tests of edits that leave a server which is dead, full, read-only or locked.
 
-use cabloy_crds::agent_status::{ConnectionTest, Feature, Problem};
+use cabloy_crds::agent_status::{ConnectionTest, Problem};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::{EditStep, Unverified};
 use cabloy_crds::switchover::{Commit, Outage, OutageCause, Stage};
@@ -43,7 +43,6 @@ impl World {
         let file = self.observed.agent_file.as_ref().unwrap();
         let mut status = AgentStatus {
             connection_tests: file.unverified.iter().map(test).collect(),
-            features: [Feature::ConnectionTests.name().to_owned()].into(),
             ..AgentStatus::default()
         };
         status.config.hash = Some("loaded".to_owned());

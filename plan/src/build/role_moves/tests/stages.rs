@@ -163,7 +163,7 @@ fn a_pod_that_cannot_borrow_prevents_a_switchover_only_if_it_has_the_new_server(
     world.start();
     world.downgrade_newest_pod();
     assert_eq!(world.all_open(), []);
-    assert_eq!(world.inexact("io"), Some(&Obstacle::EarlierAgents));
+    assert_eq!(world.inexact("io"), Some(&Obstacle::PodsCannotBorrow));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests of the test before a switch.
 
-use cabloy_crds::agent_status::{ConnectionTest, Feature, Problem};
+use cabloy_crds::agent_status::{ConnectionTest, Problem};
 use cabloy_crds::redis_edit::{EditStep, TestFailure};
 use cabloy_crds::{problem::ProblemKind, switchover::Stage};
 
@@ -35,7 +35,6 @@ impl World {
         });
         let mut status = AgentStatus {
             connection_tests: tests.collect(),
-            features: [Feature::ConnectionTests.name().to_owned()].into(),
             ..AgentStatus::default()
         };
         status.config.hash = Some("loaded".to_owned());

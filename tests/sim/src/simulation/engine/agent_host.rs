@@ -634,9 +634,7 @@ impl Simulation {
                 self.log_event(|| format!("a{pod} drops {id}"));
                 Ok(())
             }
-            EngineUpdate::NewerPodWanted | EngineUpdate::OtherWorkloadWanted => {
-                self.step(pod, Step::StepDown)
-            }
+            EngineUpdate::NewerPodWanted => self.step(pod, Step::StepDown),
             EngineUpdate::Assigned { .. }
             | EngineUpdate::RouteMissing { .. }
             | EngineUpdate::ScheduleInvalid { .. }

@@ -109,7 +109,6 @@ fn reports(shop: &Shop, pod: &str, reason: ProblemKind, words: &str) -> bool {
         status
             .problems
             .iter()
-            .chain(&status.more_problems)
             .any(|problem| problem.reason == reason && problem.message.contains(words))
     })
 }
