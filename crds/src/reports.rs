@@ -10,3 +10,6 @@ pub mod lists;
 pub mod queue_report;
 pub mod redis_load;
 pub mod termination;
+
+#[cfg(test)]
+mod tests;

@@ -77,6 +77,8 @@ texts! {
     done: "OK", "成功";
     failed: "Failed", "失败";
     unknown: "Unknown", "无结果";
+    unknown_state: "Unknown", "未知";
+    unknown_limit: "a limit holds jobs back", "有限制使作业等待";
     cancelled: "Cancelled", "已取消";
     suspended: "Suspended", "已暂停";
     paused: "Paused", "失败后暂停";
@@ -494,6 +496,7 @@ impl Texts {
             JobState::WaitingChildren => self.waiting_children,
             JobState::Completed => self.completed,
             JobState::Failed => self.failed,
+            JobState::Unknown => self.unknown_state,
         }
     }
 

@@ -52,7 +52,7 @@ pub const COMMAND_OUT_OF_MEMORY: &str = "CommandOutOfMemory";
 pub(crate) const DEADLINE_EXCEEDED: &str = "DeadlineExceeded";
 
 /// Reason of an attempt whose stored result cannot be read.
-const UNREADABLE_RESULT: &str = "UnreadableResult";
+pub const UNREADABLE_RESULT: &str = "UnreadableResult";
 
 /// Data of a claim, beyond attempt and nonce. The ledger stores it in the record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

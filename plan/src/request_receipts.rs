@@ -112,7 +112,7 @@ fn settle_job_requests(file: &mut AgentFile, requests: &CheckedRequests, observe
     file.operator_state.job_receipts = receipts;
     if let Some(queues) = &mut file.queues {
         for request in open {
-            queues.add_request(request);
+            queues.job_requests.push(request);
         }
     }
 }

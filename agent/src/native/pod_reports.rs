@@ -49,6 +49,7 @@ pub(crate) struct PodReport {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     waiting_schedules: BTreeSet<String>,
     /// Further problems of the processes. The leader reports them, so that they reach the receivers too.
+    #[serde(deserialize_with = "cabloy_crds::lists::each_problem")]
     problems: Vec<Problem>,
 }
 

@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::role_move::{Doubt, MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;

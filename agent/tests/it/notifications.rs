@@ -11,8 +11,7 @@ use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::release::Release;
-use cabloy_testkit::{require, wait};
+use cabloy_testkit::wait;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
@@ -486,49 +485,6 @@ async fn a_heartbeat_comes_each_minute_and_stops_with_redis() {
     .await;
     assert!(started.elapsed() > Duration::from_secs(50));
     assert_eq!(stopped.requests("watchdog").len(), 1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "nightly"]
-async fn nightly_a_pause_under_a_leader_of_alpha_2_stays_and_is_reported_afterwards() {
-    let program = require!(Release::of("0.1.0-alpha.2")).agent();
-    let on_call = OnCall::new().await;
-    on_call.stage.files.edit(|file| {
-        let report = &mut file["schedules"][0];
-        (report["pauseOnFailure"], report["cancel"]) =
-            (json!(true), json!({"at": "2026-01-01T00:00:00Z"}));
-        report["target"]["http"]["headers"] = json!([{"name": "Host", "value": "shop"}]);
-    });
-    let is_paused = |status: &AgentStatus| status.schedules.iter().any(|schedule| schedule.paused);
-    let first = on_call.agent("a", "a");
-    on_call.round(&first, "ops").await;
-    first.drain();
-    let old = on_call
-        .stage
-        .agent("b")
-        .revision("a")
-        .program(&program)
-        .start();
-    on_call.fail();
-    assert!(old.until("the pause", is_paused).await.features.is_empty());
-    old.drain();
-    let next = on_call.agent("c", "a");
-    let (_, body) = on_call.request("ops", 2).await;
-    assert!(
-        body.contains("PAUSED report") && !body.contains("CONNECTED"),
-        "{body}"
-    );
-    next.drain();
-    let old = on_call
-        .stage
-        .agent("d")
-        .revision("a")
-        .program(&program)
-        .start();
-    assert!(is_paused(
-        &old.until("the schedule", |status| !status.schedules.is_empty())
-            .await
-    ));
 }
 
 #[tokio::test(flavor = "multi_thread")]

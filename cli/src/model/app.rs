@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_status::{
-        self, AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
+        AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
     },
     agent_version::{OLDEST_AGENT, is_unsupported},
     diagnosis::Finding,

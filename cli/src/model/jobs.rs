@@ -63,6 +63,7 @@ pub fn time_of_state(job: &Job) -> Option<Timestamp> {
         JobState::Waiting | JobState::WaitingChildren => job.details.added_at,
         JobState::Delayed => job.due_at,
         JobState::Failed => job.failure.as_ref().map(|failure| failure.at),
+        JobState::Unknown => None,
     }
 }
 

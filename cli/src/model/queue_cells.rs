@@ -87,6 +87,7 @@ pub fn limits(queue: &QueueCounts, texts: &Texts) -> Vec<String> {
         QueueLimit::RateLimit => texts.rate_limit.to_owned(),
         QueueLimit::PossibleRateLimit => texts.possible_rate_limit.to_owned(),
         QueueLimit::Concurrency => texts.concurrency_limit.to_owned(),
+        QueueLimit::Unknown => texts.unknown_limit.to_owned(),
     }));
     if queue.waiting_children > 0 {
         notes.push([texts.parents_wait, &number(queue.waiting_children)].join(texts.colon));

@@ -260,7 +260,7 @@ impl Schedule {
                 let every = Duration::from_millis(interval).to_string();
                 (format!("every {every}"), Some(every), None)
             }
-            None => (String::new(), None, None),
+            Some(NativeTimetable::Unknown(_)) | None => (String::new(), None, None),
         };
         Self {
             name: name.to_owned(),

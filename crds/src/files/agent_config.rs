@@ -3,7 +3,7 @@
 //! The files need no interpretation: defaults are filled in, durations are in milliseconds, and secrets are replaced by
 //! the paths of their files.
 //!
-//! Agents of earlier versions read these files too. They ignore unknown fields.
+//! Agents of the last release read these files too. They ignore unknown fields.
 
 mod commands;
 mod history;
@@ -45,6 +45,7 @@ use crate::model::role_move::FormerServer;
 use crate::model::role_move::RoleMove;
 use crate::model::switchover::{Borrowing, SwitchoverState};
 use crate::reports::agent_status::Problem;
+use crate::reports::lists::{each_problem, each_request};
 use crate::reports::termination::Termination;
 use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
@@ -335,12 +336,17 @@ pub struct OperatorState {
     #[serde(default, skip_serializing_if = "is_default")]
     pub answered_ports: BTreeSet<u16>,
     /// Requests for runs. Agents do not use them.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub requests: Vec<Receipt>,
     /// Requests for failed jobs that are carried out, and still in their annotation.
     #[serde(
         rename = "finishedRetries",
         default,
+        deserialize_with = "each_request",
         skip_serializing_if = "is_default"
     )]
     pub job_receipts: Vec<JobReceipt>,
@@ -350,14 +356,18 @@ pub struct OperatorState {
     /// Servers that roles have left in their last edits. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub former_servers: Vec<FormerServer>,
-    /// Version of `agent.json`. Each change gets a higher one. It is 0 in the files of operators up to 0.2.0.
+    /// Version of `agent.json`. Each change gets a higher one. A file without one has 0.
     #[serde(default, skip_serializing_if = "is_default")]
     pub config_version: u64,
     /// Last ends of apps that Kubernetes knows the cause of, oldest first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub terminations: Vec<Termination>,
     /// Workloads whose pods do not work, and recent incidents, for the leader's messages.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(
+        default,
+        deserialize_with = "each_problem",
+        skip_serializing_if = "is_default"
+    )]
     pub workload_problems: Vec<Problem>,
     /// Problems that outlast their evidence. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -398,37 +408,40 @@ pub struct Queues {
     /// Whether the resource does not ask for the counts. Then it is no fault if Redis does not allow them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub optional: bool,
-    /// Requests to retry failed jobs.
-    #[serde(default, skip_serializing_if = "is_default")]
+    /// Until 0.8: retries that an operator of 0.6.0 has written.
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub retries: Vec<JobRequest>,
-    /// Requests to remove failed jobs. In `retries`, agents up to 0.4.0 would retry these jobs.
-    #[serde(default, skip_serializing_if = "is_default")]
+    /// Until 0.8: removals that an operator of 0.6.0 has written.
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub removals: Vec<JobRequest>,
-    /// Cancellations, and requests with a pattern. In the lists above, agents up to 0.5.0 would ignore the pattern,
-    /// and retry or remove all failed jobs.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub more_requests: Vec<JobRequest>,
+    /// Open requests for jobs. A field that narrows a request needs a new action: an agent that ignores the field would
+    /// act on all jobs, but it skips an unknown action.
+    #[serde(
+        rename = "moreRequests",
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
+    pub job_requests: Vec<JobRequest>,
 }
 
 impl Queues {
     /// Returns the open requests for jobs. Removals come last, because the others lose nothing.
     pub fn requests(&self) -> impl Iterator<Item = &JobRequest> {
         let (removals, others): (Vec<_>, Vec<_>) =
-            [&self.retries, &self.removals, &self.more_requests]
+            [&self.retries, &self.removals, &self.job_requests]
                 .into_iter()
                 .flatten()
                 .partition(|request| request.action == JobAction::Remove);
         others.into_iter().chain(removals)
-    }
-
-    /// Adds a request to the list that only agents read which understand it.
-    pub fn add_request(&mut self, request: JobRequest) {
-        let list = match request.action {
-            JobAction::Retry if !request.is_new_in_0_6() => &mut self.retries,
-            JobAction::Remove if !request.is_new_in_0_6() => &mut self.removals,
-            JobAction::Retry | JobAction::Remove | JobAction::Cancel => &mut self.more_requests,
-        };
-        list.push(request);
     }
 }
 
@@ -552,7 +565,7 @@ pub struct Schedule {
     pub suspend: bool,
     /// Missed ticks that run later.
     ///
-    /// Agents of an earlier version do not know this field and the following ones, so defaults are omitted.
+    /// The stored hash of a paused schedule covers this text, so this field and the following ones omit their defaults.
     #[serde(default, skip_serializing_if = "is_default")]
     pub catch_up: CatchUp,
     /// Whether only a request suspends the schedule, and not the spec.
@@ -562,14 +575,25 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "is_default")]
     pub pause_on_failure: bool,
     /// Requested manual runs. Each of them runs once.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub triggers: Vec<Trigger>,
     /// Requested backfills. Each of them runs once.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub backfills: Vec<Backfill>,
-    /// Periods whose failed or missed ticks run again. They are not in `backfills`, because agents before 0.2.0 would
-    /// run all ticks of such a period.
-    #[serde(default, skip_serializing_if = "is_default")]
+    /// Periods whose failed or missed ticks run again.
+    #[serde(
+        default,
+        deserialize_with = "each_request",
+        skip_serializing_if = "is_default"
+    )]
     pub repairs: Vec<Backfill>,
     /// What happens to a run whose pod or app has ended.
     #[serde(default, skip_serializing_if = "is_default")]

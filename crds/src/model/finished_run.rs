@@ -103,7 +103,7 @@ impl Verdict {
         self.into()
     }
 
-    /// Returns the form for `/status`, the ledger and the resource. Their released readers refuse other values.
+    /// Returns the form for `/status`, the ledger and the resource. Release 0.6.0 and its CRD refuse other values.
     #[must_use]
     pub fn reported(self) -> ReportedVerdict {
         match self {
@@ -124,6 +124,7 @@ pub enum ReportedVerdict {
     /// All attempts failed.
     Failed,
     /// There is no result, for example because the deadline passed.
+    #[serde(other)]
     Unknown,
 }
 

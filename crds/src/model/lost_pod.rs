@@ -11,7 +11,7 @@ use std::fmt;
 pub struct LostPod {
     /// Name of the pod.
     pub pod: String,
-    /// Name of its Kubernetes node. Agents up to 0.2.0 do not record it.
+    /// Name of its Kubernetes node. It is empty if the claim lacks it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,
 }

@@ -103,7 +103,7 @@ impl JobAction {
     }
 }
 
-/// Release 0.5.0 would refuse a whole file or status if a receipt had a third `action`. It ignores a new field.
+/// Form of an action in files and reports. A cancellation is stored as a field of its own.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct StoredAction {
@@ -152,7 +152,7 @@ pub struct JobRequest {
     pub jobs: JobSelector,
     /// Time of the last failure that counts.
     pub until: Timestamp,
-    /// Person who asks for a removal or a cancellation, as the request says. Operators up to 0.4.0 refuse a retry that names one.
+    /// Person who asks for a removal or a cancellation, as the request says.
     #[serde(default, skip_serializing_if = "is_default")]
     pub by: Option<String>,
 }
@@ -163,7 +163,7 @@ pub struct JobReceipt {
     /// The request.
     #[serde(flatten)]
     pub request: JobRequest,
-    /// Number of jobs that this leader has retried, removed or cancelled. Agents up to 0.4.0 do not count them.
+    /// Number of jobs that this leader has retried, removed or cancelled.
     #[serde(default, skip_serializing_if = "is_default")]
     pub count: u64,
     /// Number of jobs that a removal has skipped, because a flow or a schedule needs them.
@@ -189,15 +189,7 @@ impl JobRequest {
         }
     }
 
-    /// Returns whether agents up to 0.5.0 would read another request in it, such as one for all failed jobs.
-    #[must_use]
-    pub fn is_new_in_0_6(&self) -> bool {
-        self.action == JobAction::Cancel || self.jobs.pattern.is_some()
-    }
-
     /// Reads `<queue>[/match=<text>]/<time>[/<tenant>[/<id>[/<person>]]]`. A retry names no person.
-    ///
-    /// The pattern stands where operators up to 0.5.0 expect the time, so they refuse the request.
     pub(crate) fn parse(action: JobAction, part: &str) -> Option<Self> {
         let (queue, rest) = part.split_once('/')?;
         let (pattern, rest) = match rest.strip_prefix(MATCH) {
@@ -337,13 +329,12 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_stands_where_earlier_operators_expect_the_time() {
+    fn a_pattern_stands_before_the_time() {
         let text = "mails/match=GET%20%2Fa%2C%20*/1970-01-01T00:00:00Z/acme//mei";
         let request = JobRequest::parse(JobAction::Remove, text).unwrap();
         assert_eq!(request.jobs.pattern, "GET /a, *".parse().ok());
         assert_eq!(request.jobs.tenant.as_deref(), Some("acme"));
         assert_eq!(request.to_string(), text);
-        assert!(request.is_new_in_0_6());
     }
 
     #[test]
@@ -365,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_action_has_only_the_values_that_release_0_5_reads() {
+    fn a_cancellation_is_stored_in_a_field_of_its_own() {
         for (action, stored) in [
             (JobAction::Retry, ""),
             (JobAction::Remove, r#""action":"Remove","#),

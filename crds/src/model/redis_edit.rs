@@ -22,7 +22,8 @@ pub enum EditStep {
     Switch,
     /// Data moves.
     Move,
-    /// An agent searches the old server.
+    /// An agent searches the old server. An unknown step counts as this, so the edit is still open.
+    #[serde(other)]
     Verify,
 }
 

@@ -471,7 +471,8 @@ pub enum RequestState {
     Open,
     /// Its runs have ended, with any result.
     Finished,
-    /// It may not have run, and never will.
+    /// It may not have run, and never will. An unknown state counts as this.
+    #[serde(other)]
     Abandoned,
 }
 

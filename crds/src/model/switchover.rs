@@ -322,6 +322,9 @@ pub enum OutageCause {
     Refused,
     /// The server does not answer.
     Unavailable,
+    /// A cause that only newer versions know. It is no proof that the server is dead.
+    #[serde(other)]
+    Unknown,
 }
 
 /// Reason why a permitted switchover is not committed yet.
@@ -334,15 +337,23 @@ pub enum Delay {
     Stuck(String),
     /// The keys may belong to another installation. A person can confirm the switchover.
     OwnershipUnclear(String),
+    /// A cause that only newer versions know.
+    #[serde(untagged)]
+    Unknown {
+        /// Description for people.
+        #[serde(default)]
+        message: String,
+    },
 }
 
 impl Delay {
     /// Returns the description for people.
     pub fn message_mut(&mut self) -> &mut String {
         match self {
-            Self::Retrying(message) | Self::Stuck(message) | Self::OwnershipUnclear(message) => {
-                message
-            }
+            Self::Retrying(message)
+            | Self::Stuck(message)
+            | Self::OwnershipUnclear(message)
+            | Self::Unknown { message } => message,
         }
     }
 }
@@ -359,7 +370,7 @@ pub struct Commit {
     /// Prefixes with keys of unknown origin on the new server. Those stayed, unless the copy overwrote them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
-    /// Number of these keys. Agents of release 0.3.0 do not count them.
+    /// Number of these keys. A commit that release 0.3.0 has stored lacks it.
     #[serde(skip_serializing_if = "is_default")]
     pub existing: u64,
     /// Number of outdated keys that were deleted on a server that the app had left before.

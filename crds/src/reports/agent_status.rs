@@ -81,6 +81,7 @@ pub struct AgentStatus {
     #[serde(
         rename = "finishedRetries",
         default,
+        deserialize_with = "super::lists::each_request",
         skip_serializing_if = "Vec::is_empty"
     )]
     pub job_receipts: Vec<crate::native_requests::JobReceipt>,
@@ -271,12 +272,13 @@ pub struct AppStatus {
 /// Progress of the app's own start, which includes the startups of its framework.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BootState {
-    /// The app does not answer yet, or its startups have not finished.
-    Starting,
     /// The app answers, and its startups have finished.
     Done,
     /// A startup has failed, and keeps the pod unready.
     Failed,
+    /// The app does not answer yet, or its startups have not finished. An unknown state counts as this.
+    #[serde(other)]
+    Starting,
 }
 
 /// Kind of a failed health check.
@@ -286,7 +288,8 @@ pub enum AppFailure {
     Down,
     /// The app did not answer in time, or its answer could not be read.
     NoAnswer,
-    /// The status code was not 2xx.
+    /// The status code was not 2xx. An unknown kind counts as this.
+    #[serde(other)]
     BadAnswer,
 }
 
@@ -458,6 +461,9 @@ pub enum NativeTimetable {
         /// Its time zone. Without it, the app uses its own.
         time_zone: Option<String>,
     },
+    /// A timetable that only newer versions know.
+    #[serde(untagged)]
+    Unknown(serde_json::Value),
 }
 
 /// What a leader has done about the requests for a schedule.
@@ -643,15 +649,16 @@ pub struct StartupStatus {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
 pub enum StartupState {
-    /// The task waits for a leader, for a task before it, or for its next attempt.
-    #[default]
-    Pending,
     /// An attempt runs.
     Running,
     /// The task is done.
     Done,
     /// All attempts failed.
     Failed,
+    /// The task waits for a leader, for a task before it, or for its next attempt. An unknown state counts as this.
+    #[default]
+    #[serde(other)]
+    Pending,
 }
 
 #[cfg(test)]

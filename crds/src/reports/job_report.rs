@@ -67,6 +67,9 @@ pub enum JobState {
     Completed,
     /// All its attempts have failed.
     Failed,
+    /// A state that only newer versions know.
+    #[serde(other)]
+    Unknown,
 }
 
 impl Job {

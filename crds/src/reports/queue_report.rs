@@ -129,6 +129,9 @@ pub enum QueueLimit {
     Concurrency,
     /// The rate limit is reached.
     RateLimit,
+    /// A limit that only newer versions know.
+    #[serde(other)]
+    Unknown,
 }
 
 /// Failure of a job.
@@ -172,7 +175,7 @@ pub struct FailedJobs {
     /// Reason why there may be more jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
-    /// Errors of all selected jobs. Agents up to 0.5.0 do not count them.
+    /// Errors of all selected jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub causes: Option<Causes>,
     /// Start of the next page, if older jobs follow.
@@ -224,7 +227,7 @@ pub struct FailedJob {
     pub details: JobDetails,
 }
 
-/// Fields of a failed job that agents up to 0.4.0 do not report.
+/// What Redis knows about a job, apart from its state and its error.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -52,7 +52,7 @@ pub struct ServerLoad {
     pub finished_jobs: Option<u64>,
     /// Reasons why numbers are unknown.
     pub errors: Vec<String>,
-    /// Edits that the warnings about this server advise. Agents up to 0.5.0 leave them out.
+    /// Edits that the warnings about this server advise.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub edits: Vec<AdvisedEdit>,
 }

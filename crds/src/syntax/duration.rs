@@ -82,7 +82,7 @@ impl FromStr for Duration {
     }
 }
 
-/// Writes no days. Hashes of startup tasks contain this text, and earlier releases cannot read days.
+/// Writes no days. The stored hashes of startup tasks cover this text.
 impl fmt::Display for Duration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rest = self.as_millis();

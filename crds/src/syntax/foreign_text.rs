@@ -119,7 +119,7 @@ impl<const MAX: usize> fmt::Display for ForeignText<MAX> {
     }
 }
 
-/// The sender may be the app itself, or an agent of an earlier release.
+/// The sender may be the app itself.
 impl<'de, const MAX: usize> Deserialize<'de> for ForeignText<MAX> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         String::deserialize(deserializer).map(Self::from)

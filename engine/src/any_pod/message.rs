@@ -1,5 +1,5 @@
 //! Messages between the leader and the runners. During a rollout, agents of different releases exchange them. So a
-//! release only adds optional fields and new kinds, and never changes a serialized name.
+//! release only adds optional fields, kinds and values of enums, and never changes a serialized name.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

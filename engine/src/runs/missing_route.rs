@@ -70,11 +70,6 @@ impl Run {
             .filter(|outcome| outcome.reason == NOT_IN_THIS_VERSION)
     }
 
-    /// Returns whether a workload has been chosen for any attempt of this run.
-    pub(crate) fn was_routed(&self) -> bool {
-        self.routing.is_some()
-    }
-
     /// Returns the revisions that have answered an attempt of this run with 404.
     pub(crate) fn lacking_route(&self) -> impl Iterator<Item = &Callee> {
         self.routing.iter().flat_map(|routing| {

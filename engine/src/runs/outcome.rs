@@ -55,6 +55,9 @@ pub enum OutcomeKind {
     /// the connection failed. It is also used if a job may already be in its queue. The next attempt is safe, because
     /// the queue accepts each job only once.
     NotStarted,
+    /// A kind that only newer versions know. The app may have done the work, so no attempt follows.
+    #[serde(other)]
+    Unknown,
 }
 
 impl Outcome {
@@ -64,7 +67,7 @@ impl Outcome {
         !matches!(self.kind, OutcomeKind::Failed | OutcomeKind::NotStarted)
     }
 
-    /// Returns the delay that the app asks for, in milliseconds. Agents of 0.1.0-alpha.2 record any value.
+    /// Returns the delay that the app asks for, in milliseconds. A stored result may have any value.
     pub(super) fn retry_after_ms(&self) -> u64 {
         self.retry_after_ms.and_then(granted_delay_ms).unwrap_or(0)
     }
@@ -73,7 +76,9 @@ impl Outcome {
     pub(super) fn failure(&self) -> Verdict {
         if self.kind == OutcomeKind::Cancelled {
             Verdict::Cancelled
-        } else if [UNCLEAR_ANSWER, UNREADABLE_RESULT].contains(&self.reason.as_str()) {
+        } else if self.kind == OutcomeKind::Unknown
+            || [UNCLEAR_ANSWER, UNREADABLE_RESULT].contains(&self.reason.as_str())
+        {
             Verdict::Unknown
         } else {
             Verdict::Failed
@@ -115,5 +120,18 @@ impl Outcome {
             at,
             output: None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_of_an_unknown_kind_ends_its_run_without_a_verdict() {
+        let stored = r#"{"kind": "Postponed", "reason": "Later", "at": "2027-01-01T00:00:00Z"}"#;
+        let outcome: Outcome = serde_json::from_str(stored).unwrap();
+        assert!(outcome.is_final());
+        assert_eq!(outcome.failure(), Verdict::Unknown);
     }
 }

@@ -310,13 +310,12 @@ fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
     use cabloy_crds::native_requests::JobReceipt;
     use cabloy_crds::object_names::{CANCEL_JOB, REMOVE, RETRY};
 
-    // Older agents read only the first lists. They would retry what they should remove, and ignore a pattern.
-    for (annotation, request, lengths) in [
-        (RETRY, "mail/TIME", (1, 0, 0)),
-        (REMOVE, "mail/TIME", (0, 1, 0)),
-        (RETRY, "mail/match=ink/TIME", (0, 0, 1)),
-        (REMOVE, "mail/match=ink/TIME", (0, 0, 1)),
-        (CANCEL_JOB, "mail/TIME//7", (0, 0, 1)),
+    for (annotation, request) in [
+        (RETRY, "mail/TIME"),
+        (REMOVE, "mail/TIME"),
+        (RETRY, "mail/match=ink/TIME"),
+        (REMOVE, "mail/match=ink/TIME"),
+        (CANCEL_JOB, "mail/TIME//7"),
     ] {
         let request = request.replace("TIME", "2026-12-17T11:00:00Z");
         let mut world = World::with_request(annotation, &request);
@@ -326,14 +325,8 @@ fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
             world.file().queues.clone().unwrap()
         };
         let open = queues(&mut world);
-        assert_eq!(
-            (
-                open.retries.len(),
-                open.removals.len(),
-                open.more_requests.len()
-            ),
-            lengths
-        );
+        assert_eq!(json!(open)["moreRequests"].as_array().unwrap().len(), 1);
+        assert_eq!(open.requests().count(), 1);
         let receipt = JobReceipt {
             request: open.requests().next().unwrap().clone(),
             count: 3,

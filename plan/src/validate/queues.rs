@@ -106,7 +106,7 @@ fn locate(
     Ok(Some(agent_config::Queues {
         retries: Vec::new(),
         removals: Vec::new(),
-        more_requests: Vec::new(),
+        job_requests: Vec::new(),
         optional: spec.queues.is_none(),
         role: role.name.clone(),
         prefix,

@@ -107,7 +107,7 @@ pub(super) fn resolve(
             ));
             continue;
         }
-        // Earlier releases have accepted such a role, so it is no error.
+        // Stored resources may have such a role, so it is no error.
         if app.framework == Framework::Generic
             && !redis.roles.contains_key(QUEUE_ROLE)
             && misspelled(name, &[QUEUE_ROLE]).is_some()

@@ -1021,7 +1021,7 @@ fn tick_policies_are_passed_to_the_agent() {
         of(c),
         (Overlap::AllowAll, CatchUpPolicy::None, 60_000, false)
     );
-    // Agents of an earlier version do not know these fields.
+    // The stored hash of a paused schedule must not change.
     let text = serde_json::to_string(a).unwrap();
     assert!(
         !text.contains("catchUp") && !text.contains("pauseOnFailure") && !text.contains("triggers"),

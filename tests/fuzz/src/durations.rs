@@ -7,7 +7,10 @@ pub(crate) fn check(text: &str) -> bool {
         return false;
     };
     let written = duration.to_string();
-    assert!(!written.contains('d'), "earlier releases read no days");
+    assert!(
+        !written.contains('d'),
+        "stored hashes cover texts without days"
+    );
     assert_eq!(written.parse(), Ok(duration));
     true
 }

@@ -62,7 +62,7 @@ impl Release {
         self.env("FX_FILE_VERSION", version.to_string())
     }
 
-    /// Hides the agent from the preload. The framework then writes its own schedules, as in a pod of release 0.3.0.
+    /// Hides the agent from the preload. The framework then writes its own schedules.
     pub fn without_link_to_agent(self) -> Self {
         self.env("CABLOY_STATE_DIR", "/nonexistent")
     }

@@ -125,7 +125,7 @@ async fn without_a_switchover_the_same_edit_gives_wrong_results() -> Result<()> 
     let (old, new) = (Redis::start(), Redis::start());
     set(&new, "cache_shop:from-before", "token");
     let mut shop = Shop::new(&at(&old))?;
-    shop.settings.agent_version = "0.2.0".into();
+    shop.spec["app"]["sharedWith"] = json!(["other"]);
     start(&mut shop).await?;
     shop.spec["redis"] = at(&new);
     shop.roll().await?;

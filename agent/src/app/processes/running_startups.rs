@@ -21,11 +21,13 @@ const UNHEALTHY_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// Time in which the health check notices that the last startup has finished.
 const HEALTH_CHECK_GRACE: SignedDuration = SignedDuration::from_secs(5);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 enum Phase {
-    Running,
     AwaitingLock,
+    /// An unknown phase counts as this, so that no restart cuts it off.
+    #[serde(other)]
+    Running,
 }
 
 /// Unfinished startup of a process, as `preload/running-startups.cjs` reports it.
@@ -88,7 +90,7 @@ impl Processes {
             .reports
             .values()
             .filter_map(|report| report.running.as_ref())
-            .min_by_key(|startup| (startup.phase, startup.since));
+            .min_by_key(|startup| (startup.phase != Phase::Running, startup.since));
         let is_serving = status.ready && status.app.was_healthy;
 
         if let Some(startup) = running

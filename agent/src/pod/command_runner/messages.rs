@@ -6,7 +6,7 @@ use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
-    COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind,
+    COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind, UNREADABLE_RESULT,
     missing_route::NOT_IN_THIS_VERSION,
 };
 use jiff::Timestamp;
@@ -128,6 +128,9 @@ pub(super) enum Ending {
     UnknownCommand,
     /// The runner is newer than the attempt, and has ended all that was left of it.
     UnknownRun,
+    /// An end that only newer runners know.
+    #[serde(other)]
+    Unknown,
 }
 
 #[derive(Debug, Deserialize)]
@@ -136,6 +139,8 @@ pub(super) enum StopCause {
     Timeout,
     Cancel,
     Shutdown,
+    #[serde(other)]
+    Unknown,
 }
 
 /// Memory in bytes, when a command was killed because its container neared the limit.
@@ -228,6 +233,7 @@ impl Ending {
                     StopCause::Timeout => (COMMAND_TIMED_OUT, "ended after its timeout"),
                     StopCause::Cancel => (CONNECTION_BROKE, "ended with its agent"),
                     StopCause::Shutdown => (CONNECTION_BROKE, "ended with its pod"),
+                    StopCause::Unknown => ("CommandFailed", "ended by its runner"),
                 };
                 failed(reason, &output.after(how))
             }
@@ -244,6 +250,10 @@ impl Ending {
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)
             }
             Self::CannotStart { error, .. } => failed("CommandFailed", &error),
+            Self::Unknown => {
+                let message = "the runner reports an end that this agent does not know";
+                outcome_now(OutcomeKind::Rejected, UNREADABLE_RESULT, message)
+            }
             Self::Deferred { why } => deferred("Busy", &why),
             Self::UnknownCommand => {
                 let message = "this pod has started without the command, and only new pods get it";
@@ -286,11 +296,18 @@ mod tests {
         for (fields, expected) in [
             (r#""error": "in any words", "notFound": true"#, true),
             (r#""error": "a pipe: ENOENT", "notFound": false"#, false),
-            (r#""error": "spawn knex ENOENT""#, true),
+            (r#""error": "spawn knex ENOENT""#, false),
         ] {
             let json = format!(r#"{{"end": "cannotStart", {fields}}}"#);
             let ending: Ending = serde_json::from_str(&json).unwrap();
-            assert_eq!(ending.lacks_program(), expected, "{json}");
+            let lacks_program = matches!(
+                ending,
+                Ending::CannotStart {
+                    not_found: true,
+                    ..
+                }
+            );
+            assert_eq!(lacks_program, expected, "{json}");
         }
     }
 }

@@ -137,7 +137,7 @@ fn evaluate_input(input: &Input, status: &AgentStatus) -> Option<Result<(), Stri
             let problems = || status.problems.iter();
             let has_tried = status.counted_queues.is_some()
                 || problems().any(|problem| problem.path.as_deref() == Some("queues"));
-            (report.done > 0 && (has_tried || !status.features.contains("queues"))).then_some(())?;
+            (report.done > 0 && has_tried).then_some(())?;
             problems().all(|problem| problem.reason.severity() == Severity::Hint)
         }
         // The leader must also renew its lease.

@@ -99,9 +99,9 @@ async fn two_users_of_a_keyspace_name_each_other_and_its_jobs_move_only_after_a_
         (
             progress.moved,
             progress.left,
-            progress.details.unwrap().needs_confirmation
+            progress.details.unwrap().doubt
         ),
-        (0, 1, true)
+        (0, 1, Some(Doubt::SharedOldServer))
     );
     world
         .stage
@@ -152,7 +152,6 @@ async fn jobs_wait_without_an_offer_to_confirm_until_the_apps_workers_follow_the
     let details = refused(&agent, "still take jobs").await.details.unwrap();
     let addresses = [Ipv4Addr::LOCALHOST.into()].into();
     assert_eq!(details.doubt, Some(Doubt::ActiveWorkers { addresses }));
-    assert!(!details.needs_confirmation);
 
     // The user follows the advice: the app reads the operator's files, and the resource names the prefix.
     drop(app);

@@ -224,7 +224,7 @@ Nothing was changed. Fix the errors before you apply it.
     }
 
     #[test]
-    fn scripts_find_a_blocked_workload_among_the_errors_and_in_its_former_row() {
+    fn scripts_find_a_blocked_workload_among_the_errors() {
         let message = Blocked::WorkloadNotFound.to_string();
         let name = "Deployment wbe";
         assert_eq!(
@@ -232,10 +232,7 @@ Nothing was changed. Fix the errors before you apply it.
             json!([{ "name": name, "reason": "WorkloadNotFound", "message": message }])
         );
         let changes = blocked().changes_json();
-        assert_eq!(
-            changes[3],
-            json!({ "about": "Pods", "name": name, "change": format!("stays: {message}") })
-        );
+        assert_eq!(changes.as_array().unwrap().len(), 3);
         assert_eq!(changes[0]["change"], "redis:6379/0");
         assert_eq!(changes[0]["configMap"], "shop-redis-queue");
     }

@@ -1,6 +1,6 @@
 //! Reads the text of a cron expression.
 //!
-//! Agents of earlier releases know only the *strict* syntax. [`parse`] rewrites the other forms for them.
+//! The parser knows only the *strict* syntax. [`parse`] rewrites the other forms, and stored hashes cover its output.
 
 use croner::parser::{CronParser, Seconds, Year};
 

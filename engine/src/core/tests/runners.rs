@@ -1,6 +1,5 @@
 //! The leader gives attempts to other pods, and follows them there.
 
-use cabloy_crds::agent_config::Backfill;
 use cabloy_crds::agent_status::Verdict;
 use cabloy_crds::enums::RunOn;
 

@@ -129,7 +129,9 @@ fn problem(
         format!("the app works on {from} meanwhile; to switch without its keys: {abandon}");
     match reports.delay()? {
         Delay::Retrying(_) => None,
-        Delay::Stuck(cause) => Some(format!("{cause}; {way_out}")),
+        Delay::Stuck(cause) | Delay::Unknown { message: cause } => {
+            Some(format!("{cause}; {way_out}"))
+        }
         Delay::OwnershipUnclear(cause) => Some(format!(
             "{cause}; if the keys on both servers are this app's, confirm the move: {annotate} \
              {CONFIRM_MOVE}={request}; {way_out}"

@@ -40,8 +40,6 @@ struct World {
     notices: Vec<MoveNotice>,
     /// Details that agents report.
     details: Option<MoveDetails>,
-    /// Version of the agents that the operator injects. Those of 0.2.0 know no switchover, so all data moves.
-    agent_version: &'static str,
     abandoned: BTreeSet<(String, u64)>,
     planned: RoleMoves,
 }
@@ -49,10 +47,16 @@ struct World {
 impl World {
     /// Returns an app whose only pod is ready and uses `host`.
     fn new(host: &str) -> Self {
-        Self::with(json!({ "redis": { "host": host } }), "0.2.0")
+        Self::without_switchovers(json!({ "redis": { "host": host } }))
     }
 
-    fn with(spec: Value, agent_version: &'static str) -> Self {
+    /// Returns an app that shares its keys with another resource, so all its data moves.
+    fn without_switchovers(mut spec: Value) -> Self {
+        spec["app"] = json!({ "name": "shop", "framework": "cabloy4", "sharedWith": ["other"] });
+        Self::with(spec)
+    }
+
+    fn with(spec: Value) -> Self {
         let reference = WorkloadRef {
             kind: cabloy_crds::resource::WorkloadKind::Deployment,
             name: "web".into(),
@@ -66,7 +70,6 @@ impl World {
         };
         let mut world = Self {
             spec,
-            agent_version,
             abandoned: BTreeSet::new(),
             planned: RoleMoves::default(),
             observed,
@@ -99,11 +102,7 @@ impl World {
             applied = crate::test_edit(applied, requests, &self.observed);
         }
         applied.requests.abandoned_moves = self.abandoned.clone();
-        let settings = crate::Settings {
-            agent_version: self.agent_version.to_owned(),
-            ..settings()
-        };
-        let prepared = build(&applied, &self.observed, &settings).unwrap();
+        let prepared = build(&applied, &self.observed, &settings()).unwrap();
         self.planned = prepared.moves.clone();
         self.step = crate::edit_step(&applied, &prepared.moves, &self.observed);
         let WorkloadPlan::Apply { patch, .. } = &prepared.workloads[0].1 else {
@@ -285,7 +284,7 @@ fn a_move_ends_only_after_a_search_and_reports_what_stays() {
 #[test]
 fn a_move_of_native_schedules_stays_open_until_a_leader_can_take_their_state() {
     let spec = json!({ "redis": { "host": "a" }, "nativeSchedules": "Guard" });
-    let mut world = World::with(spec, "0.2.0");
+    let mut world = World::without_switchovers(spec);
     world.edit("b");
     world.reconcile();
     world.roll();

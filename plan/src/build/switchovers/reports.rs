@@ -88,7 +88,7 @@ impl<'a> SwitchoverReports<'a> {
             .0
             .iter()
             .find_map(|report| report.old_server_refusal.clone());
-        // Agents of release 0.3.0 report only the outage.
+        // Only pods that borrow the server report a refusal. The others report only the outage.
         reported.or_else(|| Some(self.old_server_outage().filter(is_lasting_refusal)?.error))
     }
 
@@ -159,7 +159,9 @@ impl Contact {
             match outage.as_ref().map(|outage| (outage.cause, outage)) {
                 Some((OutageCause::Unavailable, outage)) => silences.push(duration(outage)),
                 Some((OutageCause::MissingSecret, _)) => {}
-                Some((OutageCause::Refused, _)) | None => return Self::Answers,
+                Some((OutageCause::Refused | OutageCause::Unknown, _)) | None => {
+                    return Self::Answers;
+                }
             }
         }
         let silence = if has_answered {

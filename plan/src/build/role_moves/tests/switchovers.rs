@@ -12,7 +12,7 @@ impl World {
         let mut spec = json!({ "redis": { "host": "a" } });
         let all = spec.as_object_mut().unwrap();
         all.extend(fields.as_object().unwrap().clone());
-        let mut world = Self::with(spec, "0.3.0");
+        let mut world = Self::with(spec);
         world.reconcile();
         world
     }
@@ -370,19 +370,15 @@ fn an_edit_that_cannot_be_exact_names_the_reason_and_moves_as_before() {
         (generic, Obstacle::GenericApp),
         (shared, Obstacle::SharedKeys),
         (no_agents, Obstacle::NoAgents),
-        (json!({}), Obstacle::EarlierAgents),
     ] {
         let mut world = World::running(&json!({}));
         let all = world.spec.as_object_mut().unwrap();
         all.extend(fields.as_object().unwrap().clone());
-        if obstacle == Obstacle::EarlierAgents {
-            world.agent_version = "0.2.0";
-        }
         world.edit_field("/redis/host", json!("b"));
         assert_eq!(world.all_open(), []);
         assert_eq!(world.active("redlock"), None);
         assert_eq!(world.inexact("redlock"), Some(&obstacle));
-        if obstacle == Obstacle::EarlierAgents {
+        if obstacle == Obstacle::SharedKeys {
             assert_eq!(world.moves("broadcast"), ["a b rolling"]);
         }
     }
@@ -436,7 +432,7 @@ fn a_switchover_that_an_agent_finds_impossible_is_withdrawn_and_then_becomes_a_m
 
 #[test]
 fn no_server_is_active_before_a_pod_has_worked_with_it() {
-    let mut world = World::with(json!({ "redis": { "host": "typo" } }), "0.3.0");
+    let mut world = World::with(json!({ "redis": { "host": "typo" } }));
     world.observed.pods[0].was_ready = false;
     world.edit_field("/redis/host", json!("a"));
     assert_eq!((world.all_open(), world.active("auth")), (&[][..], None));
