@@ -60,7 +60,7 @@ groups:
           )
           or cabloy:app_expected:timestamp_seconds{namespace!=""} > time() - 120
 
-      # The second part is for schedules that the leader does not report, and for agents of an older version.
+      # The second part is for schedules that the leader does not report.
       # The third part keeps the last value while no leader reports. So a lost leader neither starts nor ends an alert.
       # It does not read cabloy:leader, because a scrape can end between two rules.
       - record: cabloy:schedule_failing

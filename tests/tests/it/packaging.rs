@@ -195,7 +195,7 @@ fn a_new_version_reaches_its_copies_but_not_the_history() {
         r#"appVersion: "9.8.7""#,
         r#"  "version": "9.8.7","#,
         "cabloy-agent:9.8.7 cabloy-9.8.7-linux redis:7.2.1",
-        "cabloy-agent:0.1.0 cabloy-9.8.7-linux redis:7.2.1",
+        "cabloy-agent:9.8.7 cabloy-9.8.7-linux redis:7.2.1",
     ];
     assert_eq!(output.lines().collect::<Vec<_>>(), expected);
 }

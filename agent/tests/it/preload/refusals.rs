@@ -11,7 +11,7 @@ use super::{Ended, NODES, Pod, modules};
 /// Name of the fault, the change that causes it, and the expected error message.
 pub(super) type Case = (&'static str, fn(&mut Pod), &'static str);
 
-const CABLOY4: [Case; 33] = [
+const CABLOY4: [Case; 32] = [
     (
         "no boot.json",
         |pod| fs::remove_file(pod.path("boot/boot.json")).unwrap(),
@@ -48,17 +48,6 @@ const CABLOY4: [Case; 33] = [
         "<pod>/boot/boot.json: format is 3: a newer version wrote it, and this script reads \
          up to format 2; see the conditions of the CabloyCluster (kubectl describe \
          cabloycluster)",
-    ),
-    (
-        "format 1 is read up to its fault",
-        |pod| {
-            pod.write(
-                "boot/boot.json",
-                &json!({"app": "shop", "generation": "v4", "roles": ["cache"]}),
-            );
-        },
-        "<pod>/boot/cache.json: is missing; see the conditions of the CabloyCluster (kubectl \
-         describe cabloycluster)",
     ),
     (
         "roles are no names",

@@ -421,7 +421,7 @@ fn an_app_is_refused_if_neither_it_nor_the_adapter_merges() {
     pod.boot(|boot| boot["configMerge"] = true.into());
     pod.role("queue", &json!({"host": "queue", "port": 6379}));
     let message = "environment variable CABLOY_APP_CONFIG: is not declared in the app's \
-                   build; declare it in env/.env and merge it in config.ts (docs/preload.md), \
+                   build; declare it in env/.env and merge it in config.ts (docs/guides/app-configuration.md), \
                    or take spec.app.configMerge out of the CabloyCluster";
     let ended = pod.node(NODE, &["bootstrap.mjs"]);
     assert_refused(&pod, &ended, message, "not declared");
