@@ -217,8 +217,8 @@ pub struct CabloyClusterSpec {
     /// Protection of the schedules that the app itself declares. Default `Guard`, where the framework has schedules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub native_schedules: Option<NativeSchedules>,
-    /// Number of finished jobs of native schedules that the guard keeps. Default: all of them, because CabloyJS
-    /// removes none.
+    /// Upper limit of the finished jobs of native schedules. It cannot keep a job that the app removes. Default: no
+    /// limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub native_schedule_history: Option<NativeScheduleHistory>,
     /// Settings of the agent, which runs beside the app in each pod. Default: each pod gets an agent.
@@ -234,7 +234,7 @@ pub struct CabloyClusterSpec {
     #[schemars(length(max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub calendars: Vec<Calendar>,
-    /// Calls to the app when a new revision or a pod starts, such as migrations. Default: none.
+    /// Tasks that run for a new image tag or in each new pod, such as migrations. Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
@@ -319,10 +319,10 @@ pub enum NativeSchedules {
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NativeScheduleHistory {
-    /// Number of completed jobs to keep. Default: all.
+    /// Maximum number of completed jobs. Default: no limit.
     #[schemars(range(min = 0, max = 100_000))]
     pub completed: Option<i32>,
-    /// Number of failed jobs to keep. Default: all.
+    /// Maximum number of failed jobs. Default: no limit.
     #[schemars(range(min = 0, max = 100_000))]
     pub failed: Option<i32>,
 }

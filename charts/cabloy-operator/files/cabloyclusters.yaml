@@ -148,7 +148,7 @@ spec:
                     - Manual
                     type: string
                   version:
-                    description: 'Deprecated: agent.version selects no image any more. Agents get the operator''s version at once if it names that version: remove it, and see agent.update.'
+                    description: 'Deprecated: agent.version has no effect: remove it, and see agent.update.'
                     maxLength: 128
                     nullable: true
                     type: string
@@ -232,7 +232,7 @@ spec:
                     - generic
                     type: string
                   generation:
-                    description: 'Deprecated: write framework, and cabloy4 instead of v4. That also changes some defaults: see docs/guides/upgrade.md.'
+                    description: 'Deprecated: write framework, and cabloy4 instead of v4. That also changes some defaults: see docs/operate/older-installations.md#former-names.'
                     enum:
                     - v4
                     - vona
@@ -479,19 +479,19 @@ spec:
                 type: object
               nativeScheduleHistory:
                 description: |-
-                  Number of finished jobs of native schedules that the guard keeps. Default: all of them, because CabloyJS
-                  removes none.
+                  Upper limit of the finished jobs of native schedules. It cannot keep a job that the app removes. Default: no
+                  limit.
                 nullable: true
                 properties:
                   completed:
-                    description: 'Number of completed jobs to keep. Default: all.'
+                    description: 'Maximum number of completed jobs. Default: no limit.'
                     format: int32
                     maximum: 100000.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   failed:
-                    description: 'Number of failed jobs to keep. Default: all.'
+                    description: 'Maximum number of failed jobs. Default: no limit.'
                     format: int32
                     maximum: 100000.0
                     minimum: 0.0
@@ -606,19 +606,19 @@ spec:
                 properties:
                   history:
                     description: |-
-                      Number of finished jobs that the leader keeps in each queue. The id of a removed job can be added again.
-                      Default: all of them.
+                      Upper limit of the finished jobs in each queue. It cannot keep a job that the app removes. The id of a removed
+                      job can be added again. Default: no limit.
                     nullable: true
                     properties:
                       completed:
-                        description: 'Number of completed jobs to keep. Default: all.'
+                        description: 'Maximum number of completed jobs. Default: no limit.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 0.0
                         nullable: true
                         type: integer
                       failed:
-                        description: 'Number of failed jobs to keep. Default: all.'
+                        description: 'Maximum number of failed jobs. Default: no limit.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 0.0
@@ -1625,11 +1625,11 @@ spec:
                                   - delay
                                   type: object
                                 removeOnComplete:
-                                  description: Whether the job is removed after it completed. Default `false`.
+                                  description: 'Whether the job is removed after it completed. Default: the app''s worker decides.'
                                   nullable: true
                                   type: boolean
                                 removeOnFail:
-                                  description: Whether the job is removed after its last attempt failed. Default `false`.
+                                  description: 'Whether the job is removed after its last attempt failed. Default: the app''s worker decides.'
                                   nullable: true
                                   type: boolean
                               type: object
@@ -1727,9 +1727,9 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               startups:
-                description: 'Calls to the app when a new revision or a pod starts, such as migrations. Default: none.'
+                description: 'Tasks that run for a new image tag or in each new pod, such as migrations. Default: none.'
                 items:
-                  description: A call to the app when a new revision or a pod starts.
+                  description: A task that runs for a new image tag or in each new pod.
                   properties:
                     after:
                       description: 'Names of tasks that must be done first. Default: none.'
@@ -1747,7 +1747,7 @@ spec:
                       type: boolean
                     gate:
                       description: |-
-                        Which pods wait for the task. `Ready`: pods of the new revision become ready, and run schedules, after the task is
+                        Which pods wait for the task. `Ready`: new pods become ready, and run schedules, after the task is
                         done. `None`: no pod waits. Default `Ready`.
                       enum:
                       - Ready
@@ -1814,7 +1814,7 @@ spec:
                         rule: self.matches('^[A-Za-z0-9._-]+$')
                     run:
                       description: |-
-                        How often the task runs. `OncePerRevision`: in one pod of each new revision. `OncePerPod`: in each pod, whenever
+                        How often the task runs. `OncePerRevision`: in one pod, once for each image tag. `OncePerPod`: in each pod, whenever
                         the pod starts. Default `OncePerRevision`.
                       enum:
                       - OncePerRevision
@@ -2557,10 +2557,10 @@ spec:
                         `Pending`: the task waits for a leader, for another task, or for its next attempt. `Running`: an attempt runs.
                         `Done`: it succeeded. `Failed`: all attempts failed.
                       enum:
-                      - Pending
                       - Running
                       - Done
                       - Failed
+                      - Pending
                       type: string
                     until:
                       description: Deadline of the attempt for which the task waits, or time of its next one, in RFC 3339.

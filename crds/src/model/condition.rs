@@ -26,7 +26,7 @@ pub enum ConditionType {
     DataMoved,
     /// All startup tasks are done.
     StartupsDone,
-    /// The masters of role `redlock` are available, have a safe configuration, and keep their data.
+    /// The lock servers are available, have a safe configuration, and keep their data.
     RedisHealthy,
     /// An agent leads.
     LeaderElected,

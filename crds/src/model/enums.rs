@@ -85,7 +85,7 @@ pub enum RunOn {
     AnyPod,
 }
 
-/// How often the task runs. `OncePerRevision`: in one pod of each new revision. `OncePerPod`: in each pod, whenever
+/// How often the task runs. `OncePerRevision`: in one pod, once for each image tag. `OncePerPod`: in each pod, whenever
 /// the pod starts. Default `OncePerRevision`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
@@ -97,7 +97,7 @@ pub enum StartupRun {
     OncePerPod,
 }
 
-/// Which pods wait for the task. `Ready`: pods of the new revision become ready, and run schedules, after the task is
+/// Which pods wait for the task. `Ready`: new pods become ready, and run schedules, after the task is
 /// done. `None`: no pod waits. Default `Ready`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]

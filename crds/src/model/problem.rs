@@ -446,27 +446,27 @@ problems! {
         NativeStartupFailed: Warning, App, Leader, WorkAtRisk, None, [Urgent];
     }
     RedisHealthy {
-        /// The agent cannot connect to a master.
+        /// The agent cannot connect to a lock server.
         ///
         /// If the message says "has no ready pod", start Redis. Otherwise check host, port and network policies. See
         /// `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
         /// `docs/guides/redis.md#test-a-server-from-a-pod`.
         Unreachable: Transient, Redis, Agent, RedisDown, Probe, [Blocks, LikelyEffect];
-        /// A master does not answer in time. It has stalled, or is too distant.
+        /// A lock server does not answer in time. It has stalled, or is too distant.
         ///
         /// If the message names a round trip, write `agent.election.ttl: 10s`, or use a nearer server. Otherwise check
         /// the load of Redis, and DNS. See `docs/guides/redis.md#test-a-server-from-a-pod`.
         Timeout: Transient, Redis, Agent, RedisDown, Probe, [Blocks, LikelyEffect];
-        /// A master is loading its data.
+        /// A lock server is loading its data.
         ///
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         Loading: Transient, Redis, Agent, RedisDown, None, [Blocks];
-        /// TLS to a master fails, for example because of a certificate.
+        /// TLS to a lock server fails, for example because of a certificate.
         ///
         /// Correct the certificate, name or port that the message names. See
         /// `docs/guides/redis.md#tls-and-managed-services`.
         TlsFailed: Error, Redis, Agent, RedisDown, Probe, [Blocks];
-        /// A master rejects the password.
+        /// A lock server rejects the password.
         ///
         /// Correct the user name, or the password in the Secret. See `docs/guides/redis.md#change-a-password`.
         WrongPassword: Error, Redis, Agent, RedisDown, Probe, [Blocks];
@@ -474,16 +474,16 @@ problems! {
         ///
         /// Give the user the permission that the message names. See `docs/reference/redis-acl.md`.
         NoPermission: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A master is a read-only replica.
+        /// A lock server is a read-only replica.
         ///
         /// Name a server that accepts writes.
         ReadOnlyMaster: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A master is out of memory. It refuses the app's writes, but agents still elect a leader and start runs.
+        /// A lock server is out of memory. It refuses the app's writes, but agents still elect a leader and start runs.
         ///
         /// Raise `maxmemory`, or free some memory, such as that of failed jobs with `cabloy remove`. That command needs
         /// a pod whose app still runs, and an app of Vona does not start on a full server.
         OutOfMemory: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A master sends an unexpected answer. It may be too old, or belong to a Redis Cluster.
+        /// A lock server sends an unexpected answer. It may be too old, or belong to a Redis Cluster.
         ///
         /// Read the cause in the message, and use a server that meets the requirements. See
         /// `docs/guides/redis.md#requirements`.
@@ -493,24 +493,24 @@ problems! {
         /// Correct the Secret before a new pod starts, or let Redis accept it. See
         /// `docs/guides/redis.md#change-a-password`.
         SecretRejected: Warning, Redis, Agent, WorkAtRisk, Probe, [LikelyCause, Urgent];
-        /// The configuration of a master is unsafe: it may lose the lock.
+        /// The configuration of a lock server is unsafe: it may lose the lock.
         ///
         /// Change the setting of Redis that the message names. See `docs/guides/redis.md#requirements`.
         RedisConfiguration: Warning, Redis, Agent, WorkAtRisk, None;
-        /// A master was restarted or emptied, and its data is not restored yet. It does not vote until then.
+        /// A lock server was restarted or emptied, and its data is not restored yet. It does not vote until then.
         ///
-        /// Wait for the leader to restore it. A master with `appendonly yes` keeps its data over a restart. See
+        /// Wait for the leader to restore it. A lock server with `appendonly yes` keeps its data over a restart. See
         /// `docs/operate/backup.md#when-masters-lose-data`.
         LostMemory: Warning, Redis, Agent, WorkAtRisk, None;
-        /// Too many masters lost their data at once. Some runs around that time may have run twice.
+        /// Too many lock servers lost their data at once. Some runs around that time may have run twice.
         ///
-        /// Check the work of the runs around that time. A master needs `appendonly yes` and `appendfsync always` to
-        /// keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
+        /// Check the work of the runs around that time. A lock server needs `appendonly yes` and `appendfsync always`
+        /// to keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
         StateLost: Warning, Redis, Agent, WorkAtRisk, None, [OwnTimes];
-        /// Most masters have lost their data, and some are unreachable. The election waits until all masters can be
-        /// reached.
+        /// Most lock servers have lost their data, and some are unreachable. The election waits until all lock servers
+        /// can be reached.
         ///
-        /// Bring back the masters that the message names, or replace them in the resource. See
+        /// Bring back the lock servers that the message names, or replace them in the resource. See
         /// `docs/operate/backup.md#when-masters-lose-data`.
         MastersMissing: Warning, Redis, Agent, WorkAtRisk, None, [Blocks];
         /// The leader has not been able to use the server of a role for a minute.
@@ -548,8 +548,8 @@ problems! {
         /// old job, and take over no native schedule.
         ///
         /// Give each resource its own server or database, or write `app.sharedWith` if both are one app. See
-        /// `docs/guides/environments.md#if-both-use-the-same-keys` and
-        /// `docs/guides/environments.md#share-the-keys-on-purpose`.
+        /// `docs/guides/redis.md#if-both-use-the-same-keys` and
+        /// `docs/guides/redis.md#share-the-keys-on-purpose`.
         KeyspaceShared: Warning, Redis, Leader, WorkAtRisk, None;
         /// The query of a URL in a Secret names another database than the one that is used.
         ///
@@ -593,11 +593,11 @@ problems! {
         /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app` and
         /// `docs/guides/troubleshooting.md#the-apps-port-is-closed`.
         AppUnhealthy: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks, LikelyCause];
-        /// A pod has no runner, the process that starts commands in the app's container. So the pod cannot run a
+        /// A pod has no command runner, which starts commands in the app's container. So the pod cannot run a
         /// startup task, and its app may start before a migration.
         ///
         /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
-        /// See `docs/reference/calls.md#commands`.
+        /// See `docs/reference/command-targets.md`.
         NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
         /// `envFrom` of a workload sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that
         /// variable.
@@ -609,7 +609,7 @@ problems! {
         ///
         /// Write `NODE_OPTIONS=` before a helper such as `wait-on`. Set the variables of a wrapper in the manifest
         /// too. Move its change of the user there, as `runAsUser`. See
-        /// `docs/reference/calls.md#user-and-variables`.
+        /// `docs/reference/command-targets.md#user-and-variables`.
         EnvironmentMismatch: Hint, Pods, Agent, None, None, [Caution];
         /// The app has not been warmed up.
         ///
@@ -658,10 +658,10 @@ problems! {
         /// Check the address, the secret and the network policy for that receiver. Then run `cabloy notify test`. See
         /// `docs/guides/troubleshooting.md#no-message-arrives`.
         NotDelivered: Warning, Schedules, Leader, NotificationsFailing, None;
-        /// A master does not store the history of runs. It is short of memory, or refuses the commands of the history.
-        /// Or its free memory is unknown, so the history does not grow.
+        /// A lock server does not store the history of runs. It is short of memory, or refuses the commands of the
+        /// history. Or its free memory is unknown, so the history does not grow.
         ///
-        /// Read the cause in the message, and check the master's memory and the permissions of the Redis user. See
+        /// Read the cause in the message, and check the lock server's memory and the permissions of the Redis user. See
         /// `docs/reference/runs.md#history` and `docs/reference/redis-acl.md`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
         /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
@@ -701,12 +701,12 @@ problems! {
     SchedulesHealthy {
         /// An annotation has an invalid request, such as for a manual run.
         ///
-        /// Correct or remove the annotation that the message names. See `docs/reference/annotations.md`.
+        /// Correct or remove the annotation that the message names. See `docs/reference/commands.md#annotations`.
         BadTrigger: Warning, Schedules, Operator, WorkAtRisk, None;
         /// A request for a run may have run before, or an edit has changed what it names. It does not run.
         ///
         /// Check the history and the app's data. If you still need the run, request it again with a new id. See
-        /// `docs/reference/annotations.md#manual-runs`.
+        /// `docs/reference/commands.md#manual-runs`.
         RequestAbandoned: Hint, Schedules, Operator, None, None;
         /// The last run of a schedule failed.
         ///
@@ -785,11 +785,11 @@ problems! {
         ///
         /// If another resource guards them, use that one to see and suspend them. Otherwise compare their number with
         /// the limits. See `docs/reference/limits.md#fixed-limits` and
-        /// `docs/guides/environments.md#share-the-keys-on-purpose`.
+        /// `docs/guides/redis.md#share-the-keys-on-purpose`.
         NotWatched: Hint, Schedules, Leader, None, None;
-        /// Redis has lost native schedules, or a pod with other code has deleted them. The app has added them again. The
-        /// ticks in between are lost, and so are waiting jobs if a queue was emptied.
-        /// The warning disappears after one minute.
+        /// Redis has lost native schedules, or a pod with other code has deleted them. The app has added them again.
+        /// The ticks in between are lost, and so are waiting jobs if a queue was emptied. The warning disappears after
+        /// one minute.
         ///
         /// If a lost tick matters, start a run with `cabloy run`. The message names the schedules. See
         /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule`.

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 pub struct Queues {
     /// Set it to false to leave the queues alone. Default `true`.
     pub watch: Option<bool>,
-    /// Number of finished jobs that the leader keeps in each queue. The id of a removed job can be added again.
-    /// Default: all of them.
+    /// Upper limit of the finished jobs in each queue. It cannot keep a job that the app removes. The id of a removed
+    /// job can be added again. Default: no limit.
     pub history: Option<QueueHistory>,
     /// Prefix of the keys, only for framework generic. BullMQ uses `bull` unless the app sets another. Default: none.
     #[schemars(length(min = 1, max = 128))]
@@ -23,10 +23,10 @@ pub struct Queues {
 #[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QueueHistory {
-    /// Number of completed jobs to keep. Default: all.
+    /// Maximum number of completed jobs. Default: no limit.
     #[schemars(range(min = 0, max = 1_000_000))]
     pub completed: Option<i32>,
-    /// Number of failed jobs to keep. Default: all.
+    /// Maximum number of failed jobs. Default: no limit.
     #[schemars(range(min = 0, max = 1_000_000))]
     pub failed: Option<i32>,
 }

@@ -156,7 +156,7 @@ pub struct CatchUp {
     pub policy: CatchUpPolicy,
 }
 
-/// A call to the app when a new revision or a pod starts.
+/// A task that runs for a new image tag or in each new pod.
 #[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -180,9 +180,9 @@ pub struct JobOptions {
     pub attempts: Option<i32>,
     /// Delay between attempts. Default: no delay.
     pub backoff: Option<Backoff>,
-    /// Whether the job is removed after it completed. Default `false`.
+    /// Whether the job is removed after it completed. Default: the app's worker decides.
     pub remove_on_complete: Option<bool>,
-    /// Whether the job is removed after its last attempt failed. Default `false`.
+    /// Whether the job is removed after its last attempt failed. Default: the app's worker decides.
     pub remove_on_fail: Option<bool>,
 }
 

@@ -55,7 +55,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::RedisConfiguration => "Redis 配置不安全",
         ProblemKind::LostMemory => "Redis 数据待恢复",
         ProblemKind::StateLost => "执行状态丢失",
-        ProblemKind::MastersMissing => "多数主节点不可用",
+        ProblemKind::MastersMissing => "多数锁服务器不可用",
         ProblemKind::NoLeader => "没有 leader",
         ProblemKind::MissingFile => "缺少配置文件",
         ProblemKind::UnreadableFile => "配置文件无法读取",

@@ -199,7 +199,9 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
         _ if !has_agents => format!("its data stays on {from}, because pods have no agent"),
         _ if open.unused => format!("nothing moves from {from}, because no pod has worked with it"),
         _ if open.ownership == Ownership::Guessed => {
-            format!("jobs stay on {from}: write queues.prefix to move them to {to}")
+            format!(
+                "the move waits while {from} has jobs: write queues.prefix to move them to {to}, or abandon the move"
+            )
         }
         MovedData::Jobs { prefix } => format!("jobs {prefix}:* move from {from} to {to}"),
         MovedData::Keys { patterns } => format!(
