@@ -2,11 +2,15 @@
 //!
 //! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand.
 //! * [`keys`] lists keys. [`big_keys`] reads those that need several commands. `value.lua` reads and writes the others.
+//! * [`pieces`] keeps each reply small. [`streams`] and [`dumps`] copy the types that have no plain elements.
 
 pub(super) mod big_keys;
 pub(super) mod checks;
+mod dumps;
 pub(super) mod keys;
+mod pieces;
 pub(super) mod server;
+mod streams;
 pub(super) mod wait_reason;
 
 use std::time::Duration;

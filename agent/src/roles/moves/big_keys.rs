@@ -53,11 +53,11 @@ impl Mover {
     }
 }
 
-/// Returns the digest of an element, or of a field with its value. Only strings and lists have an order.
+/// Returns the digest of an element, or of a field with its value. Only strings, lists and streams have an order.
 fn entry_digest(kind: Kind, position: u64, entry: &[Vec<u8>]) -> u128 {
     let mut hash = Sha256::new_with_prefix([kind as u8]);
     match (kind, entry) {
-        (Kind::String | Kind::List, _) => hash.update(position.to_le_bytes()),
+        (Kind::String | Kind::List | Kind::Stream, _) => hash.update(position.to_le_bytes()),
         (Kind::SortedSet, [_, score]) => {
             // Servers differ in the digits of scores.
             let score: f64 = String::from_utf8_lossy(score).parse().unwrap_or(f64::NAN);

@@ -8,7 +8,7 @@ use super::ownership::OwnershipCheck;
 use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
-use crate::roles::transfer::keys::Keys;
+use crate::roles::transfer::keys::{Keys, printable};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
@@ -59,12 +59,21 @@ impl Mover {
             return self.remove_marker_if_done(to, round).await;
         }
         self.write_originals_marker(from, to).await?;
+        let mut uncopied = None;
         for pattern in patterns {
-            self.copy_all(from, to, pattern).await?;
+            uncopied = uncopied.or(self.copy_all(from, to, pattern).await?);
         }
         self.delete_copies(from, to).await?;
         if self.spec.rolling {
             return Ok(Round::Idle);
+        }
+        // The audit would accept an outdated copy of such a key.
+        if let Some(key) = uncopied {
+            return Err(Error::CheckFailed(format!(
+                "{} has a key that cannot be copied: {key}; remove the cause, or copy the key \
+                 yourself if you need it, and delete it there",
+                from.address()
+            )));
         }
         let copied = self.key("copied");
         let audit = self
@@ -97,12 +106,14 @@ impl Mover {
         }
     }
 
+    /// Returns the first key that cannot be copied, with the reason. The other keys do not wait for it.
     async fn copy_all(
         &mut self,
         from: &OpenServer,
         to: &OpenServer,
         pattern: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<Option<String>, Error> {
+        let mut uncopied = None;
         let mut scan = Scan::default();
         let mut is_last = false;
         while !is_last {
@@ -127,23 +138,33 @@ impl Mover {
                 let (moved, big): (u64, Vec<Vec<u8>>) = to.query(&write).await?;
                 self.record_moved(moved);
                 for key in big {
-                    self.copy_big(from, to, &key).await?;
+                    let new = self.key(&format!("piece:{}", self.pod.process));
+                    let copied = self.copy_big(from, to, &key, &new).await;
+                    let removed = to.query::<()>(&command("UNLINK", new)).await;
+                    if let Err(error) = copied {
+                        let Some(reason) = error.why_uncopyable() else {
+                            return Err(error);
+                        };
+                        uncopied.get_or_insert(format!("{} ({reason})", printable(&key)));
+                    }
+                    removed?;
                 }
             }
         }
-        Ok(())
+        Ok(uncopied)
     }
 
-    /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers.
+    /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers. `new` takes the
+    /// unfinished copy.
     async fn copy_big(
         &mut self,
         from: &OpenServer,
         to: &OpenServer,
         key: &[u8],
+        new: &str,
     ) -> Result<(), Error> {
         let copied = self.key("copied");
         let state = self.key("state");
-        let new = self.key(&format!("piece:{}", self.pod.process));
         let recorded: Option<String> = to.query(command("HGET", &copied).arg(key)).await?;
         let recorded = recorded.and_then(|entry| entry.split(' ').next().map(str::to_owned));
         let original = self.digest(from, key).await?;
@@ -172,8 +193,13 @@ impl Mover {
             record.arg(digest).arg(if ttl == -2 { 1 } else { ttl });
             let moved = to.query(record.arg(millis(RETENTION))).await?;
             self.record_moved(moved);
+        } else if has_new_original && from.query::<String>(&command("TYPE", key)).await? == "stream"
+        {
+            // A newer value replaces an older one, but newer entries do not replace those on the old server.
+            let reason = "this stream has changed on both servers".to_owned();
+            return Err(Error::Uncopyable(reason));
         }
-        to.query(&command("UNLINK", new)).await
+        Ok(())
     }
 
     /// Deletes copies whose originals the app has deleted, such as the session of a user who logged out.
@@ -191,7 +217,12 @@ impl Mover {
                 let mut delete = script(include_str!("delete.lua"), &[self.key("copied")]);
                 let big: Vec<(Vec<u8>, String)> = to.query(delete.arg(gone)).await?;
                 for (key, recorded) in big {
-                    if self.digest(to, &key).await? == Some(recorded) {
+                    let digest = match self.digest(to, &key).await {
+                        // The copy was readable when it was made, so the app has changed it.
+                        Err(error) if error.why_uncopyable().is_some() => None,
+                        digest => digest?,
+                    };
+                    if digest == Some(recorded) {
                         to.query::<()>(&command("UNLINK", key)).await?;
                     }
                 }

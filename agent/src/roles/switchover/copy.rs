@@ -7,14 +7,12 @@
 use cabloy_crds::switchover::Commit;
 
 use super::lineage::{Lineage, Origin};
-use super::register::{Register, printable};
-use crate::limits;
+use super::register::Register;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
-use crate::redis::reply_limit::LINE_COST;
 use crate::roles::transfer::big_keys::Reader;
 use crate::roles::transfer::checks::Capacity;
-use crate::roles::transfer::keys::{Keys, is_agents};
+use crate::roles::transfer::keys::{Keys, is_agents, printable};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 
 /// Maximum number of keys that the result names as incomplete.
@@ -189,9 +187,7 @@ impl<'a> KeyCopy<'a> {
         };
         while !keys.is_empty() {
             let mut read = redis::pipe();
-            read.add_command(script(include_str!("snapshot.lua"), keys))
-                .arg(limits::reply_bytes())
-                .arg(LINE_COST);
+            read.add_command(script(include_str!("snapshot.lua"), keys));
             read.cmd("GET").arg(&lineage.main.key);
             let (snapshots, id): (Vec<Vec<u8>>, Option<String>) =
                 self.from.query_all(&read).await?;
@@ -205,20 +201,33 @@ impl<'a> KeyCopy<'a> {
             });
             let (big, small): (Vec<_>, Vec<_>) =
                 entries.partition(|(_, snapshot, _)| snapshot.is_empty());
-            for (key, reason) in self.register.write(self.result.copied, &small).await? {
-                self.record_incomplete(&key, &reason);
-            }
-            for (key, ..) in big {
+            // An older server refuses a dump, but takes the same stream in pieces.
+            let refused = self.register.write(self.result.copied, &small).await?;
+            let big = big.into_iter().map(|(key, ..)| key.to_vec());
+            for key in refused.into_iter().chain(big).collect::<Vec<_>>() {
                 let copy = self.register.own_key("piece");
-                if let Err(error) = self.copy_big(key, &copy, lineage).await {
-                    // The next attempt has another token, and needs this memory.
+                if let Err(error) = self.copy_big(&key, &copy, lineage).await {
+                    // The next key must not continue this copy, and the next attempt needs its memory.
                     let unlink = command("UNLINK", &copy);
                     let removed = self.register.server.query::<()>(&unlink).await;
-                    removed.or_log("delete the unfinished copy of a key");
-                    return Err(error);
+                    let Some(reason) = error.why_uncopyable() else {
+                        removed.or_log("delete the unfinished copy of a key");
+                        return Err(error);
+                    };
+                    removed?;
+                    self.leave_behind(&key, reason).await?;
                 }
             }
         }
+        Ok(())
+    }
+
+    /// Deletes an earlier copy of the key too, because the app would take it for the present value.
+    async fn leave_behind(&mut self, key: &[u8], reason: &str) -> Result<(), Error> {
+        let origin = self.lineage.map(|lineage| lineage.origin_of(key));
+        let is_outdated = origin == Some(Origin::Outdated);
+        self.register.sweep(is_outdated, &[(key, false)]).await?;
+        self.record_incomplete(key, &format!("not copied: {reason}"));
         Ok(())
     }
 

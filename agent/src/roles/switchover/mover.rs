@@ -14,13 +14,14 @@ use tokio::time::{Instant, sleep};
 use super::copy::{KeyCopy, empty_caches};
 use super::lineage::Lineage;
 use super::prefixes::Prefixes;
-use super::register::{Outcome, Register, printable};
+use super::register::{Outcome, Register};
 use super::{POLL_INTERVAL, connect, loaded};
 use crate::circuit_breaker::OptionalTask;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
 use crate::roles::transfer::checks::write_marker;
+use crate::roles::transfer::keys::printable;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
 use crate::roles::transfer::wait_reason::WaitReason;
 
@@ -174,7 +175,8 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
         | Error::CheckFailed(_)
         | Error::Refused(..)
         | Error::CommandDenied(..)
-        | Error::TooLarge(..) => Delay::Stuck(message),
+        | Error::TooLarge(..)
+        | Error::Uncopyable(_) => Delay::Stuck(message),
     };
     tracing::warn!(%error, "cannot switch the app to another server");
     let stored = register.set_delay(Some(&delay)).await;

@@ -7,7 +7,8 @@
 use cabloy_crds::names::KEY_PREFIX;
 use cabloy_crds::switchover::Switchover;
 
-use super::register::{ReportedPrefix, printable};
+use super::register::ReportedPrefix;
+use crate::roles::transfer::keys::printable;
 
 /// What a switchover does with the keys on the new server.
 #[derive(Debug, Default, PartialEq, Eq)]

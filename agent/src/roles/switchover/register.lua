@@ -82,12 +82,13 @@ local function count_prefixes()
   return count
 end
 
--- Records that the key is about to become a copy.
+-- Records that the key is a copy. `existed` is the result of EXISTS from before.
 ---@param key string
-local function record_copy(key)
+---@param existed integer
+local function record_copy(key, existed)
   redis.call('HDEL', deleted, key)
   if redis.call('HEXISTS', copies, key) == 0 then
-    redis.call('HSET', copies, key, redis.call('EXISTS', key))
+    redis.call('HSET', copies, key, existed)
   end
 end
 
@@ -122,24 +123,24 @@ local function remove_former_limiter_jobs(copied_hash)
   end
 end
 
--- Writes a result of snapshot.lua. Returns why the copy is not faithful, or nothing.
+-- Writes a result of snapshot.lua. Returns whether this server could take it as it is.
 ---@param key string
 ---@param snapshot string
 ---@param is_outdated boolean
----@return string?
+---@return boolean
 local function write_snapshot(key, snapshot, is_outdated)
   local value, ttl, field_ttls = unpack(cmsgpack.unpack(snapshot))
   if value[1] == 'none' then
     remove(key, is_outdated)
-    return nil
-  elseif value[1] == 'oversized' then
-    return 'it was not copied, because it is too large for agent.resources.limits.memory'
+    return true
   end
-  record_copy(key)
+  local existed = redis.call('EXISTS', key)
+  if value[1] == 'dump' and redis.pcall('RESTORE', key, 0, value[2], 'REPLACE').err then
+    return false
+  end
+  record_copy(key, existed)
   if value[1] ~= 'dump' then
     write(key, value)
-  elseif redis.pcall('RESTORE', key, 0, value[2], 'REPLACE').err then
-    return 'it was not copied, because the server refuses its type or version'
   end
   if value[1] == 'hash' then
     remove_former_limiter_jobs(key)
@@ -147,10 +148,7 @@ local function write_snapshot(key, snapshot, is_outdated)
   if ttl >= 0 then
     redis.call('PEXPIRE', key, string.format('%.0f', ttl + 1))
   end
-  if not expire_fields(key, field_ttls) then
-    return 'its fields no longer expire'
-  end
-  return nil
+  return expire_fields(key, field_ttls)
 end
 
 ---@param result table<string, string|number>
@@ -263,19 +261,17 @@ elseif step == 'discard' then
 elseif step == 'write' then
   -- Its arguments are the number of copied keys, and those of `write_snapshot` for each key.
   set({copied = ARGV[4]})
-  local incomplete = {}
+  local refused = {}
   for i = 5, #ARGV, 3 do
-    local reason = write_snapshot(ARGV[i], ARGV[i + 1], ARGV[i + 2] == '1')
-    if reason then
-      incomplete[#incomplete + 1] = ARGV[i]
-      incomplete[#incomplete + 1] = reason
+    if not write_snapshot(ARGV[i], ARGV[i + 1], ARGV[i + 2] == '1') then
+      refused[#refused + 1] = ARGV[i]
     end
   end
-  return {'ok', incomplete}
+  return {'ok', refused}
 elseif step == 'rename' then
   -- Its arguments are a big key, its finished copy, and the result of PTTL for the original.
   local key, copy, ttl = ARGV[4], ARGV[5], tonumber(ARGV[6])
-  record_copy(key)
+  record_copy(key, redis.call('EXISTS', key))
   redis.call('UNLINK', key)
   if ttl == -2 or redis.call('EXISTS', copy) == 0 then
     redis.call('UNLINK', copy)

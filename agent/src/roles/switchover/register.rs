@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::switchover::{Commit, Delay, Switchover};
 use redis::{Cmd, ToRedisArgs};
 use serde_json::json;
 
 use crate::log::OrLog as _;
+use crate::roles::transfer::keys::printable;
 use crate::roles::transfer::server::{Error, OpenServer, script};
 use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
 
@@ -181,18 +181,13 @@ impl Register {
     }
 
     /// Writes keys, each with its result of `snapshot.lua` and with whether its value on this server is outdated.
-    /// `copied` is the count for the status. Returns the keys that the server cannot take as they are, with the
-    /// reasons.
+    /// `copied` is the count for the status. Returns the keys that the server cannot take in this form.
     pub(super) async fn write(
         &self,
         copied: u64,
         snapshots: &[(&[u8], Vec<u8>, bool)],
-    ) -> Result<Vec<(Vec<u8>, String)>, Error> {
-        let texts: Vec<Vec<u8>> = self.query("write", (copied, snapshots)).await?;
-        let pairs = texts.chunks_exact(2);
-        Ok(pairs
-            .map(|pair| (pair[0].clone(), printable(&pair[1])))
-            .collect())
+    ) -> Result<Vec<Vec<u8>>, Error> {
+        self.query("write", (copied, snapshots)).await
     }
 
     /// Replaces a big key by its finished copy. `ttl` is the result of `PTTL` for the original.
@@ -290,9 +285,4 @@ impl redis::FromRedisValue for Reply {
             _ => Err("no outcome of register.lua".into()),
         }
     }
-}
-
-/// Returns a name that the app has chosen, for a message.
-pub(super) fn printable(name: &[u8]) -> String {
-    ForeignText::<100>::line(&String::from_utf8_lossy(name)).to_string()
 }

@@ -1,30 +1,33 @@
--- Returns the values and remaining times to live of the first of KEYS, and an empty text for a big one. A missing key
--- has the type "none". ARGV has the maximum size of a reply, and the size that the agent adds for each line of one.
-local room, line_cost = tonumber(ARGV[1]) - 2 * BUDGET, tonumber(ARGV[2])
+-- Returns the values and remaining times to live of the first of KEYS, and an empty text for a key that the agent must
+-- copy in pieces. A missing key has the type "none".
 
----@param snapshot string
----@return boolean
-local function fits(snapshot)
-  if #snapshot * (1 + line_cost) <= room then
-    return true
+-- The server would serve nobody while it dumps a larger key, and `pack` would probably refuse the result.
+local MAX_DUMPED_BYTES = 16000000
+
+-- Returns a small stream or a type of a module as one value, which needs the fewest commands and permissions.
+---@param key string
+---@return table?
+local function dump(key)
+  local usage = redis.pcall('MEMORY', 'USAGE', key)
+  if type(usage) == 'number' and usage > MAX_DUMPED_BYTES then
+    return nil
   end
-  return #snapshot <= room and #snapshot + line_cost * select(2, string.gsub(snapshot, '\n', '')) <= room
+  local content = redis.pcall('DUMP', key)
+  return type(content) == 'string' and {'dump', content} or nil
 end
+
+local HAS_ELEMENTS = {string = true, list = true, set = true, hash = true, zset = true}
 
 local snapshots, spent = {}, 0
 for i, key in ipairs(KEYS) do
-  local value = read(key)
-  if not value then
-    -- Streams and types of modules. Only a server of the same or a later version restores them.
-    value = redis.call('EXISTS', key) == 1 and {'dump', redis.call('DUMP', key)} or {'none', ''}
+  local value = read(key) or {'none', ''}
+  if not value[2] and not HAS_ELEMENTS[value[1]] then
+    value = dump(key) or value
   end
   snapshots[i] = value[2] and pack(key, value) or ''
   spent = spent + cost(value) + #snapshots[i]
-  if not fits(snapshots[i]) then
-    -- A dump has no pieces.
-    snapshots[i] = value[1] == 'dump' and pack(key, {'oversized'}) or ''
-  end
-  if spent >= BUDGET then
+  local was_too_big = value[2] and snapshots[i] == ''
+  if spent >= BUDGET or was_too_big then
     break
   end
 end

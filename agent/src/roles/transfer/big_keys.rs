@@ -5,13 +5,10 @@
 
 use redis::Cmd;
 
+use super::dumps;
+use super::pieces::{MAX_ELEMENTS, PIECE_BYTES, Pieces};
 use super::server::{Error, OpenServer, command, script};
-
-/// Size of a piece that the reader aims at, in bytes.
-const PIECE_BYTES: usize = 256 * 1024;
-
-/// Maximum number of elements in a piece.
-const MAX_ELEMENTS: usize = 1_000;
+use super::streams::{Part, StreamReader, name_permissions};
 
 /// Time after which a server forgets the copy of an agent that has died, in milliseconds.
 const COPY_TTL_MS: u64 = 3_600_000;
@@ -31,121 +28,136 @@ pub(crate) enum Kind {
     Set,
     Hash,
     SortedSet,
+    Stream,
+    /// Type of a module, or a stream whose parts the user may not read.
+    Dump,
 }
 
-/// Names of the commands for one type of key.
+/// Names of the commands for a key whose pieces are plain elements.
+#[derive(Clone, Copy)]
 struct Commands {
     read_piece: &'static str,
     add_piece: &'static str,
     count: &'static str,
 }
 
-impl Kind {
-    fn commands(self) -> Commands {
-        let (read_piece, add_piece, count) = match self {
-            Self::String => ("GETRANGE", "APPEND", "STRLEN"),
-            Self::List => ("LRANGE", "RPUSH", "LLEN"),
-            Self::Set => ("SSCAN", "SADD", "SCARD"),
-            Self::Hash => ("HSCAN", "HSET", "HLEN"),
-            Self::SortedSet => ("ZSCAN", "ZADD", "ZCARD"),
-        };
-        Commands {
-            read_piece,
-            add_piece,
-            count,
-        }
-    }
+/// What is left to read.
+enum Source {
+    /// The cursor is `None` after the last piece.
+    Elements(Commands, Option<u64>),
+    Stream(StreamReader),
+    Dump(Option<Vec<u8>>),
 }
 
 /// Position in a key.
 pub(crate) struct Reader<'a> {
-    server: &'a OpenServer,
-    key: &'a [u8],
+    pieces: Pieces<'a>,
     pub(crate) kind: Kind,
-    /// `None` after the last piece.
-    cursor: Option<u64>,
-    /// Number of elements in the next piece. It follows their size.
-    count: usize,
+    source: Source,
     /// Whether a copied field has lost its time to live, because the other server is too old.
     pub(crate) has_lost_ttl: bool,
 }
 
 impl<'a> Reader<'a> {
-    /// Returns `None` if the key does not exist, or has a type that cannot be copied.
+    /// Returns `None` if the key does not exist.
     pub(crate) async fn open(server: &'a OpenServer, key: &'a [u8]) -> Result<Option<Self>, Error> {
-        let kind = match &*server.query::<String>(&command("TYPE", key)).await? {
-            "string" => Kind::String,
-            "list" => Kind::List,
-            "set" => Kind::Set,
-            "hash" => Kind::Hash,
-            "zset" => Kind::SortedSet,
-            _ => return Ok(None),
+        let pieces = Pieces::new(server, key);
+        let elements = |kind, read_piece, add_piece, count| {
+            let commands = Commands {
+                read_piece,
+                add_piece,
+                count,
+            };
+            Some((kind, Source::Elements(commands, Some(0))))
         };
-        Ok(Some(Self {
-            server,
-            key,
+        let opened = match &*server.query::<String>(&command("TYPE", key)).await? {
+            "none" => None,
+            "string" => elements(Kind::String, "GETRANGE", "APPEND", "STRLEN"),
+            "list" => elements(Kind::List, "LRANGE", "RPUSH", "LLEN"),
+            "set" => elements(Kind::Set, "SSCAN", "SADD", "SCARD"),
+            "hash" => elements(Kind::Hash, "HSCAN", "HSET", "HLEN"),
+            "zset" => elements(Kind::SortedSet, "ZSCAN", "ZADD", "ZCARD"),
+            "stream" => open_stream(&pieces).await?,
+            _ => open_dump(&pieces).await?,
+        };
+        Ok(opened.map(|(kind, source)| Self {
+            pieces,
             kind,
-            cursor: Some(0),
-            count: 4,
+            source,
             has_lost_ttl: false,
         }))
     }
 
     /// Returns the next elements. Fields and members of sorted sets are followed by their values.
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<Vec<u8>>>, Error> {
-        let Some(cursor) = self.cursor else {
-            return Ok(None);
-        };
-        let mut read = command(self.kind.commands().read_piece, self.key);
-        read.arg(cursor);
-        let after = |count: usize| cursor + count as u64;
-        let piece: Vec<Vec<u8>> = match self.kind {
-            Kind::String => {
-                let bytes: Vec<u8> = self.server.query(read.arg(after(PIECE_BYTES) - 1)).await?;
-                self.cursor = (bytes.len() == PIECE_BYTES).then(|| after(PIECE_BYTES));
-                vec![bytes]
+        let pieces = &mut self.pieces;
+        match &mut self.source {
+            Source::Elements(_, None) => Ok(None),
+            Source::Elements(commands, Some(cursor)) => {
+                let commands = *commands;
+                let (piece, next) = read_elements(pieces, self.kind, commands, *cursor).await?;
+                self.source = Source::Elements(commands, next);
+                Ok(Some(piece))
             }
-            Kind::List => {
-                let piece: Vec<_> = self.server.query(read.arg(after(self.count) - 1)).await?;
-                self.cursor = (piece.len() == self.count).then(|| after(self.count));
-                piece
-            }
-            Kind::Set | Kind::Hash | Kind::SortedSet => {
-                let (next, piece) = self.server.query(read.arg("COUNT").arg(self.count)).await?;
-                self.cursor = (next != 0).then_some(next);
-                piece
-            }
-        };
-        // Aim at `PIECE_BYTES`, but grow slowly, because later elements may be bigger.
-        let bytes: usize = piece.iter().map(Vec::len).sum();
-        let fitting = self.count * PIECE_BYTES / bytes.max(1);
-        self.count = fitting.clamp(1, MAX_ELEMENTS.min(self.count * 4));
-        Ok(Some(piece))
+            Source::Stream(stream) => Ok(stream.next(pieces).await?.map(Part::into_elements)),
+            Source::Dump(dump) => Ok(dump.take().map(|dump| vec![dump])),
+        }
     }
 
     /// Appends the next elements to `copy` on the server `to`, where it expires unless the caller renames it. Returns
     /// false if there were none left.
     pub(crate) async fn copy_piece(&mut self, to: &OpenServer, copy: &[u8]) -> Result<bool, Error> {
-        let Some(mut piece) = self.next().await? else {
-            return Ok(false);
-        };
+        match &mut self.source {
+            Source::Elements(commands, _) => {
+                let add_piece = commands.add_piece;
+                let Some(piece) = self.next().await? else {
+                    return Ok(false);
+                };
+                self.write_elements(add_piece, piece, to, copy).await?;
+            }
+            Source::Stream(stream) => {
+                let Some(part) = stream.next(&mut self.pieces).await? else {
+                    return Ok(false);
+                };
+                let mut write = redis::pipe();
+                part.add_writes(&mut write, copy);
+                write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
+                let written = to.query_all::<()>(&write).await;
+                written.map_err(|error| name_permissions(error, to))?;
+                part.write_counters(to, copy).await?;
+            }
+            Source::Dump(dump) => {
+                let Some(dump) = dump.take() else {
+                    return Ok(false);
+                };
+                dumps::restore(to, copy, COPY_TTL_MS, &dump).await?;
+            }
+        }
+        Ok(true)
+    }
+
+    async fn write_elements(
+        &mut self,
+        add_piece: &str,
+        mut piece: Vec<Vec<u8>>,
+        to: &OpenServer,
+        copy: &[u8],
+    ) -> Result<(), Error> {
+        if piece.is_empty() {
+            return Ok(());
+        }
         if self.kind == Kind::SortedSet {
             // `ZSCAN` returns each member before its score, and `ZADD` takes the score first.
             piece.reverse();
         }
-        if !piece.is_empty() {
-            let mut write = redis::pipe();
-            write
-                .cmd(self.kind.commands().add_piece)
-                .arg(copy)
-                .arg(&piece);
-            write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
-            to.query_all::<()>(&write).await?;
-            if self.kind == Kind::Hash {
-                self.copy_ttls(&piece, to, copy).await?;
-            }
+        let mut write = redis::pipe();
+        write.cmd(add_piece).arg(copy).arg(&piece);
+        write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
+        to.query_all::<()>(&write).await?;
+        if self.kind == Kind::Hash {
+            self.copy_ttls(&piece, to, copy).await?;
         }
-        Ok(true)
+        Ok(())
     }
 
     async fn copy_ttls(
@@ -156,8 +168,8 @@ impl<'a> Reader<'a> {
     ) -> Result<(), Error> {
         let fields: Vec<_> = piece.iter().step_by(2).collect();
         for fields in fields.chunks(MAX_ELEMENTS) {
-            let mut read = script(READ_TTLS, &[self.key]);
-            let ttls: Option<Vec<u8>> = self.server.query(read.arg(fields)).await?;
+            let mut read = script(READ_TTLS, &[self.pieces.key]);
+            let ttls: Option<Vec<u8>> = self.pieces.server.query(read.arg(fields)).await?;
             if let Some(ttls) = ttls {
                 let mut write = script(WRITE_TTLS, &[copy]);
                 let is_written: bool = to.query(write.arg(ttls)).await?;
@@ -167,7 +179,53 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Returns a command whose answer is the same for the key and for a whole copy.
     pub(crate) fn size(&self, key: &[u8]) -> Cmd {
-        command(self.kind.commands().count, key)
+        match &self.source {
+            Source::Elements(commands, _) => command(commands.count, key),
+            Source::Stream(_) | Source::Dump(_) => command("EXISTS", key),
+        }
+    }
+}
+
+/// Falls back to a dump if the user may not read the parts, so that only a big stream needs further permissions.
+async fn open_stream(pieces: &Pieces<'_>) -> Result<Option<(Kind, Source)>, Error> {
+    match StreamReader::open(pieces).await {
+        Err(denial @ Error::Uncopyable(_)) => match open_dump(pieces).await {
+            Err(error) if error.why_uncopyable().is_some() => Err(denial),
+            opened => opened,
+        },
+        opened => Ok(opened?.map(|stream| (Kind::Stream, Source::Stream(stream)))),
+    }
+}
+
+async fn open_dump(pieces: &Pieces<'_>) -> Result<Option<(Kind, Source)>, Error> {
+    let dump = dumps::read(pieces).await?;
+    Ok(dump.map(|dump| (Kind::Dump, Source::Dump(Some(dump)))))
+}
+
+/// Returns the elements at the cursor, and the next cursor unless they are the last ones.
+async fn read_elements(
+    pieces: &mut Pieces<'_>,
+    kind: Kind,
+    Commands { read_piece, .. }: Commands,
+    cursor: u64,
+) -> Result<(Vec<Vec<u8>>, Option<u64>), Error> {
+    let after = move |count: usize| cursor + count as u64;
+    let range = move |count: usize| (cursor, after(count) - 1);
+    if kind == Kind::String {
+        let mut read = command(read_piece, pieces.key);
+        let bytes: Vec<u8> = pieces.server.query(read.arg(range(PIECE_BYTES))).await?;
+        let next = (bytes.len() == PIECE_BYTES).then(|| after(PIECE_BYTES));
+        Ok((vec![bytes], next))
+    } else if kind == Kind::List {
+        let (piece, count): (Vec<Vec<u8>>, _) = pieces.read_next(read_piece, range).await?;
+        let next = (piece.len() == count).then(|| after(count));
+        Ok((piece, next))
+    } else {
+        let scan = move |count: usize| (cursor, "COUNT", count);
+        let ((next, piece), _): ((u64, Vec<Vec<u8>>), _) =
+            pieces.read_next(read_piece, scan).await?;
+        Ok((piece, (next != 0).then_some(next)))
     }
 }

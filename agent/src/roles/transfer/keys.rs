@@ -1,5 +1,7 @@
 //! Lists the app's keys on a server. Agents keep their own state under the same prefixes.
 
+use cabloy_crds::foreign_text::ForeignText;
+
 use super::AGENT_INFIX;
 use super::server::{Error, OpenServer};
 use crate::bullmq::scan::{Scan, escape};
@@ -38,4 +40,9 @@ impl<'a> Keys<'a> {
 
 pub(crate) fn is_agents(key: &[u8]) -> bool {
     String::from_utf8_lossy(key).contains(AGENT_INFIX)
+}
+
+/// Returns a name that the app has chosen, for a message.
+pub(crate) fn printable(name: &[u8]) -> String {
+    ForeignText::<100>::line(&String::from_utf8_lossy(name)).to_string()
 }

@@ -35,6 +35,9 @@ pub(crate) enum Error {
     Unconfirmed(String, &'static str),
     #[error("a job or key on {0} cannot move, because {1}")]
     TooLarge(String, String),
+    /// Some keys cannot be copied, but others can. The text says why.
+    #[error("{0}")]
+    Uncopyable(String),
     /// A check has failed. The text says what to change.
     #[error("{0}")]
     CheckFailed(String),
@@ -53,7 +56,21 @@ impl Error {
             | Self::Refused(..)
             | Self::CommandDenied(..)
             | Self::Unconfirmed(..)
-            | Self::TooLarge(..) => WaitReason::ServerFailed,
+            | Self::TooLarge(..)
+            | Self::Uncopyable(_) => WaitReason::ServerFailed,
+        }
+    }
+
+    /// Returns the error for a key whose copy needs these permissions, such as `+dump`.
+    pub(super) fn lacks_permission(server: &OpenServer, permissions: &str) -> Self {
+        Self::Uncopyable(format!("allow {permissions} on {}", server.address()))
+    }
+
+    /// Returns the cause if it lies in the key that was being copied, so that the copy of other keys can continue.
+    pub(crate) fn why_uncopyable(&self) -> Option<&str> {
+        match self {
+            Self::TooLarge(_, reason) | Self::Uncopyable(reason) => Some(reason),
+            _ => None,
         }
     }
 }

@@ -16,9 +16,9 @@ local function read(key)
   local kind = redis.call('TYPE', key).ok
   local command = READ[kind]
   local size = command and redis.call(SIZE[kind], key)
-  if not size then
+  if kind == 'none' then
     return nil
-  elseif size > (kind == 'string' and 262144 or 256) then
+  elseif not size or size > (kind == 'string' and 262144 or 256) then
     return {kind}
   end
   return {kind, redis.call(command[1], key, unpack(command, 2))}
@@ -71,9 +71,14 @@ local function expire_fields(key, ttls)
   return true
 end
 
--- Returns a value with its times to live, for another server.
+-- Maximum size of a packed value, and number of its lines. An agent needs memory for each line of a reply.
+local MAX_PACKED, MAX_LINES = 4000000, 100000
+
+-- Returns a value with its times to live, for another server. Returns an empty text if the agent must copy it in pieces.
 local function pack(key, value)
-  return cmsgpack.pack({value, redis.call('PTTL', key), value[1] == 'hash' and field_ttls(key, value[2], 2) or nil})
+  local packed = cmsgpack.pack({value, redis.call('PTTL', key), value[1] == 'hash' and field_ttls(key, value[2], 2) or nil})
+  local is_big = #packed > MAX_PACKED or (#packed > MAX_LINES and select(2, string.gsub(packed, '\n', '')) > MAX_LINES)
+  return is_big and '' or packed
 end
 
 -- Returns the fields of a hash by their names.

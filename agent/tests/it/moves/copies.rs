@@ -1,10 +1,12 @@
 //! Tests of copies of unusual keys, and from unusual servers.
 
+mod streams;
+
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::{Value, json};
 
-use super::{World, refused, reported};
+use super::{World, reported};
 use crate::harness::SOON;
 
 /// Number of elements of a big key. Each type then needs several pieces, up to the largest.
@@ -93,7 +95,7 @@ async fn copies_of_each_type_and_size_follow_their_originals_to_another_version(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_server_gives_its_keys_and_a_stream_keeps_the_move_open() {
+async fn a_full_server_gives_its_keys_and_its_streams() {
     let world = World::new("cabloy4", keys());
     let binary = r"return redis.call(ARGV[1], 'auth_shop:\255\254', unpack(ARGV, 2))";
     let () = world.old.run(&["EVAL", binary, "0", "SET", "token"]);
@@ -101,9 +103,8 @@ async fn a_full_server_gives_its_keys_and_a_stream_keeps_the_move_open() {
     let () = world.old.run(&["CONFIG", "SET", "maxmemory", "1"]);
     world.edit(false);
     let agent = world.stage.agent("a").start();
-    refused(&agent, "does not know: auth_shop:log;").await;
-    let _: i64 = world.old.run(&["DEL", "auth_shop:log"]);
-    assert_eq!(world.done(&agent).await.moved, 1);
+    assert_eq!(world.done(&agent).await.moved, 2);
+    assert_eq!(world.new.run::<u8>(&["XLEN", "auth_shop:log"]), 1);
     assert_eq!(
         world.new.run::<String>(&["EVAL", binary, "0", "GET"]),
         "token"

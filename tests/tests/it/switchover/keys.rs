@@ -154,10 +154,10 @@ async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_
     for text in [
         "default_shop:small (its fields no longer expire)",
         "default_shop:big (its fields no longer expire)",
-        "default_shop:stream (it was not copied",
     ] {
         assert!(has_event(&shop, "SwitchedOver", text), "{:?}", shop.events);
     }
+    assert_eq!(older.run::<u8>(&["XLEN", "default_shop:stream"]), 1);
 
     switch_idle_app(&mut shop, at(&new)).await.unwrap();
     assert_eq!(new.run::<u8>(&["XLEN", "default_shop:stream"]), 1);
@@ -170,7 +170,10 @@ async fn big_keys_neither_fill_the_new_server_nor_keep_the_switchover_open() -> 
     let new = Redis::builder().setting("maxmemory", "12mb").start();
     let fill = "local text = string.rep('x', 100000) for i = 1, 200 do
         redis.call('HSET', 'default_shop:hash', i, text)
-        redis.call('XADD', 'default_shop:stream', '*', 'field', text) end";
+        redis.call('XADD', 'default_shop:stream', '*', 'field', text) end
+        redis.call('XGROUP', 'CREATE', 'default_shop:stream', 'mail', 0)
+        redis.call('XREADGROUP', 'GROUP', 'mail', 'ann', 'COUNT', 7, 'STREAMS', 'default_shop:stream', '>')
+        redis.call('EXPIRE', 'default_shop:stream', 600)";
     let () = old.run(&["EVAL", fill, "0"]);
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
@@ -187,10 +190,10 @@ async fn big_keys_neither_fill_the_new_server_nor_keep_the_switchover_open() -> 
     shop.until("the commit", |shop| shop.open().is_none())
         .await?;
     assert_eq!(new.run::<u8>(&["HLEN", "default_shop:hash"]), 200);
-    assert!(has_event(
-        &shop,
-        "SwitchedOver",
-        "default_shop:stream (it was not copied"
-    ));
+    assert_eq!(new.run::<u8>(&["XLEN", "default_shop:stream"]), 200);
+    let groups =
+        |server: &Redis| server.run::<redis::Value>(&["XINFO", "GROUPS", "default_shop:stream"]);
+    assert_eq!(groups(&new), groups(&old));
+    assert!(new.run::<i64>(&["PTTL", "default_shop:stream"]) > 0);
     Ok(())
 }

@@ -1,0 +1,68 @@
+-- Runs a command that reads a part of KEYS[1]. Returns the memory that the agent needs for the reply, and the reply
+-- unless that is too much. Nobody knows the size of an element before the server has read it.
+--   ARGV  the maximum size, the size that the agent adds for each line, the command, and its arguments after the key
+local key, limit, line_cost, command = KEYS[1], tonumber(ARGV[1]), tonumber(ARGV[2]), ARGV[3]
+
+-- Fields that a copy needs from each subcommand of XINFO. The others include whole entries.
+local INFO_FIELDS = {
+  STREAM = {'last-generated-id', 'entries-added', 'max-deleted-entry-id'},
+  GROUPS = {'name', 'last-delivered-id', 'entries-read'},
+  CONSUMERS = {'name'},
+}
+
+---@param reply any
+---@return number
+local function size_of(reply)
+  if type(reply) == 'string' then
+    local inner_lines = #reply <= limit and select(2, string.gsub(reply, '\n', '')) or 0
+    return #reply + (2 + inner_lines) * line_cost
+  end
+  local size = line_cost
+  if type(reply) == 'table' then
+    for _, element in ipairs(reply) do
+      size = size + size_of(element)
+    end
+  end
+  return size
+end
+
+-- Returns the values of these fields in each row, and false for a field that this version lacks.
+---@param rows table[]
+---@param names string[]
+---@return table
+local function select_fields(rows, names)
+  local values = {}
+  for _, row in ipairs(rows) do
+    local fields = {}
+    for i = 1, #row, 2 do
+      fields[row[i]] = row[i + 1]
+    end
+    for _, name in ipairs(names) do
+      values[#values + 1] = fields[name] or false
+    end
+  end
+  return values
+end
+
+local reply
+if command == 'XINFO' then
+  reply = redis.pcall('XINFO', ARGV[4], key, unpack(ARGV, 5))
+else
+  reply = redis.pcall(command, key, unpack(ARGV, 4))
+end
+
+if type(reply) == 'table' and reply.err then
+  -- The app may delete a stream or a group between two pieces.
+  if not string.find(reply.err, 'NOGROUP') and not string.find(reply.err, 'no such key') then
+    return reply
+  end
+  reply = {}
+elseif not reply then
+  -- DUMP of a key that is gone. False would mean that it is too large.
+  reply = ''
+elseif command == 'XINFO' then
+  reply = select_fields(ARGV[4] == 'STREAM' and {reply} or reply, INFO_FIELDS[ARGV[4]])
+end
+
+local size = size_of(reply)
+return {size, size <= limit and reply}
