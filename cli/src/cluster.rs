@@ -413,11 +413,13 @@ impl Cluster {
         if !read.as_ref().is_ok_and(|history| !history.rows.is_empty()) {
             check_name(resource, app, name)?;
         }
-        let completed = |name: &str, read: Result<History, String>| match read {
-            Ok(history) => Ok(complete(app, name, Ok(history))),
-            Err(why) => Err(Failure::Cluster(format!(
-                "the history cannot be read: {why}"
-            ))),
+        let completed = |name: &str, read: Result<History, String>| {
+            if let Err(why) = read {
+                return Err(Failure::Cluster(format!(
+                    "the history cannot be read: {why}"
+                )));
+            }
+            Ok(complete(app, name, read))
         };
         let mut history = completed(name, read)?;
         for shard in app.shards(name).unwrap_or_default() {
@@ -451,9 +453,11 @@ impl Cluster {
                 }
             }
         }
-        Err(error.unwrap_or_else(|| {
-            "the app has no pod whose agent could read it from Redis".to_owned()
-        }))
+        match (error, app.unsupported_leader()) {
+            (Some(error), Some(cause)) => Err(format!("{cause}: {error}")),
+            (Some(error), None) => Err(error),
+            (None, _) => Err("the app has no pod whose agent could read it from Redis".to_owned()),
+        }
     }
 
     /// Reads `/status` of an agent.
@@ -607,6 +611,58 @@ mod tests {
         .await;
         assert_eq!(app.summary_only, None);
         assert_eq!(app.schedules[0].results.len(), 7);
+    }
+
+    #[tokio::test]
+    async fn a_request_is_refused_only_while_an_agent_before_the_last_release_leads() {
+        let suspend = async |version: &'static str| {
+            let edits = Arc::new(AtomicUsize::new(0));
+            let count = edits.clone();
+            let respond = move |path: &str| {
+                let mut resource = json!(shop(&json!({})));
+                resource["status"]["problems"] =
+                    json!([{ "reason": "OutdatedLeader", "message": "" }]);
+                let list = |items| (200, json!({ "metadata": {}, "items": items }));
+                match path.rsplit('/').next().unwrap() {
+                    "cabloyclusters" => list(json!([resource])),
+                    "pods" => list(json!(crate::fixtures::pods())),
+                    "status" => {
+                        let version = version.to_owned();
+                        (
+                            200,
+                            json!(AgentStatus {
+                                version,
+                                ..leader()
+                            }),
+                        )
+                    }
+                    "shop" => {
+                        count.fetch_add(1, Ordering::Relaxed);
+                        (200, resource)
+                    }
+                    _ => list(json!([])),
+                }
+            };
+            let cluster = Cluster {
+                client: client(respond),
+                context: Some("prod".into()),
+                namespace: "shop".into(),
+                app: None,
+                forwarding: None,
+                direct: None,
+            };
+            let request = user_request::suspend(user_request::Names::All, "mei", None);
+            let refusal = cluster.request(&request).await.err();
+            let refusal = refusal.map(|failure| failure.to_string());
+            (edits.load(Ordering::Relaxed), refusal)
+        };
+
+        assert_eq!(suspend("0.6.0").await, (1, None));
+        let (edits, refusal) = suspend("0.5.0").await;
+        assert_eq!(edits, 0);
+        let refusal = refusal.unwrap();
+        let command = "kubectl rollout restart deployment/shop-web --namespace shop --context prod";
+        assert!(refusal.ends_with(command), "{refusal}");
     }
 
     #[tokio::test]

@@ -54,10 +54,13 @@ pub fn shop(annotations: &Value) -> CabloyCluster {
             "leader": { "pod": "shop-web-7d9c6-k2xq4", "token": 7, "since": "2026-12-14T00:00:00Z" },
             "startups": [{ "name": "migrate", "revision": "7d9c6", "state": "Done" }],
             "schedules": [
-                { "name": "nightly-report", "lastTick": "2026-12-16T19:00:00Z", "lastResult": "Failed",
+                { "name": "nightly-report", "state": "Failed",
+                  "problem": { "reason": "TickFailed", "tick": "2026-12-16T19:00:00Z",
+                    "message": "nightly-report at 2026-12-16T19:00:00Z: ServerError: connect ECONNREFUSED 10.0.0.9:3306" },
+                  "lastTick": "2026-12-16T19:00:00Z", "lastResult": "Failed",
                   "message": "ServerError: connect ECONNREFUSED 10.0.0.9:3306", "failed": 1,
                   "nextTick": "2026-12-17T19:00:00Z", "missed": 2 },
-                { "name": "restock", "lastTick": "2026-12-17T02:14:30Z", "lastResult": "Done",
+                { "name": "restock", "state": "Ok", "lastTick": "2026-12-17T02:14:30Z", "lastResult": "Done",
                   "nextTick": "2026-12-17T02:15:00Z", "missed": 2 },
             ],
         },
@@ -216,6 +219,7 @@ pub fn state(annotations: &Value) -> App {
     for schedule in &mut leader.schedules {
         if annotations["cabloy.io/suspend"] == schedule.name {
             schedule.next = None;
+            schedule.requests.get_or_insert_default().suspended = true;
         }
     }
     let agents = BTreeMap::from([("shop-web-7d9c6-k2xq4".to_owned(), leader)]);
@@ -295,8 +299,11 @@ pub fn failed_jobs(
             "stack": "TypeError: <b>\u{1b}[2J\n    at render (/app/invoice.js:12:7)",
         })
     };
+    let errors: Vec<_> = errors.into_iter().collect();
+    let texts: Vec<_> = errors.iter().map(|error| error.as_str().into()).collect();
+    let causes = cabloy_crds::job_causes::Causes::of(&texts, errors.len() as u64);
     let jobs: Vec<_> = (41..).zip(errors).map(job).collect();
-    serde_json::from_value(json!({"total": jobs.len(), "jobs": jobs})).unwrap()
+    serde_json::from_value(json!({"total": jobs.len(), "jobs": jobs, "causes": causes})).unwrap()
 }
 
 /// Returns job 41 of the default tenant, with further fields as an agent reports them.

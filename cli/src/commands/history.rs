@@ -207,7 +207,7 @@ mod tests {
             Ok(fixtures::history()),
         );
         golden("history.txt", &table(&history.rows, &zone(), &zone()));
-        assert!(history.problem.unwrap().contains("ignores history"));
+        assert_eq!(history.problem, None);
     }
 
     #[test]

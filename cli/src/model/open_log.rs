@@ -156,14 +156,13 @@ mod tests {
     #[test]
     fn a_startup_task_has_the_pod_and_the_start_of_its_attempt() {
         let start = "2026-12-17T02:10:01Z";
-        let deadline = "2026-12-17T02:11:01Z";
         for (task, pod) in [
             (
                 json!({ "revision": "r", "pod": "b", "start": start }),
                 Some("b"),
             ),
             (json!({ "pod": "", "start": start }), Some("own")),
-            (json!({ "revision": "r", "deadline": deadline }), None),
+            (json!({ "revision": "r", "start": start }), None),
         ] {
             let (_, excerpt) = open_attempt(&with_task("Running", task), MIGRATE, None).unwrap();
             assert_eq!(excerpt.pod.as_deref(), pod);

@@ -3,9 +3,9 @@ mod ends;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RequestReport};
+use cabloy_crds::agent_status::{AgentStatus, RequestReport};
 use cabloy_crds::object_names::{BACKFILL, RERUN, SUSPEND, TRIGGER};
-use jiff::{Timestamp, ToSpan as _};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
@@ -196,40 +196,16 @@ fn a_request_without_a_receipt_runs_only_if_it_is_new() {
 }
 
 #[test]
-fn after_an_upgrade_the_results_of_an_earlier_leader_decide() {
-    let run = |tick: &str| FinishedRun {
-        backfill: Some("a".into()),
-        ..FinishedRun::done(tick.parse().unwrap())
-    };
-    for (results, state) in [
-        (vec![], Abandoned),
-        (vec![run("2026-12-01T03:00:00Z")], Open),
-        (vec![run("2026-12-02T03:00:00Z")], Finished),
-    ] {
+fn a_stored_request_without_a_receipt_stays_open_until_the_leader_has_finished_it() {
+    for (has_finished, state) in [(false, Open), (true, Finished)] {
         let [_, mut world] = both_kinds();
         world.reconcile();
         world.file().operator_state.requests.clear();
         assert_eq!(world.reconcile(), ["pay"], "it may be half done");
-        world.report(&[ScheduleStatus {
-            results,
-            requests: None,
-            ..report("pay", false)
-        }]);
+        world.report(&[report("pay", has_finished)]);
         world.reconcile();
         assert_eq!(world.state(), state);
     }
-}
-
-#[test]
-fn an_earlier_leader_gets_time_to_read_a_new_request() {
-    let [mut world, _] = both_kinds();
-    world.report(&[ScheduleStatus {
-        requests: None,
-        ..report("pay", false)
-    }]);
-    assert_eq!(world.reconcile(), ["pay"]);
-    world.observed.at += 1.hour();
-    assert_eq!(world.reconcile(), NOBODY);
 }
 
 #[test]

@@ -132,8 +132,10 @@ mod tests {
     #[test]
     fn many_jobs_are_first_counted_by_error_and_a_poison_job_is_named() {
         let errors = (0..10).map(|job| if job == 0 { STALLED } else { "no ink" }.to_owned());
+        let sample: Vec<_> = errors.clone().map(Into::into).collect();
         let failed = FailedJobs {
             total: 10_000,
+            causes: Some(cabloy_crds::job_causes::Causes::of(&sample, 10_000)),
             next: "1000.2".parse().ok(),
             ..failed_jobs(errors)
         };

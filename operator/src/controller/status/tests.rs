@@ -294,6 +294,10 @@ fn without_a_pod_or_with_all_schedules_suspended_nothing_is_ok() {
     assert_eq!(seen(&spec, &leads), "1/1 ok; True:Healthy", "it still runs");
     let mut stopped = leader_with(Verdict::Done);
     stopped.schedules[0].next = None;
+    stopped.schedules[0]
+        .requests
+        .get_or_insert_default()
+        .suspended = true;
     assert_eq!(
         seen(&spec, &observed(vec![stopped])),
         "0/1 ok, 1 suspended; False:AllSuspended"

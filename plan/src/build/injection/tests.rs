@@ -848,15 +848,13 @@ fn a_refused_pause_names_the_field_that_removes_it() {
 }
 
 #[test]
-fn a_former_agent_version_updates_agents_only_to_the_version_of_the_operator() {
+fn a_former_agent_version_restarts_no_pod() {
     let asks_for = |version| sound(&json!({ "agent": { "version": version } }));
     let mut world = World::with_app(&json!({}));
     world.reconcile(&asks_for("1.0.0"));
     world.settings.agent_version = "2.0.0".into();
-    for (version, image) in [("1.0.0", "repo/agent:1.0.0"), ("2.0.0", "repo/agent:2.0.0")] {
-        world.reconcile(&asks_for(version));
-        assert_eq!(world.agent()["image"], image);
-    }
+    world.reconcile(&asks_for("2.0.0"));
+    assert_eq!(world.agent()["image"], "repo/agent:1.0.0");
 }
 
 /// Returns the port in the agents' file, and that of each revision. The operator has then written that file.
@@ -920,7 +918,7 @@ fn an_app_that_is_called_on_the_former_default_port_keeps_it() {
         sound(&json!({ "app": { "name": "shop", "framework": "vona", "port": port } }))
     };
     let mut world = World::with_app(&json!({}));
-    // Release 0.1.0-alpha.2 wrote this file for a resource without a port.
+    // A stored file of 0.1.0-alpha.2 has this port if the resource had none.
     assert_eq!(
         ports(&mut world, &vona(Some(7002)), 9000),
         (7002, vec![None])

@@ -191,7 +191,6 @@ fn a_restart_waits_only_for_a_start_that_can_reach_a_wanted_migration() {
     let done = report("Done", Some("Starting"), false);
     let starts_tenants = report("Pending", Some("Starting"), true);
     let booted = report("Pending", Some("Done"), true);
-    let [starting_0_5_0, booted_0_5_0] = [false, true].map(|is_up| report("Pending", None, is_up));
     for (framework, before, after, report, waits) in [
         ("generic", "", "", &pending, false),
         ("generic", "knex", "knex", &pending, true),
@@ -214,8 +213,6 @@ fn a_restart_waits_only_for_a_start_that_can_reach_a_wanted_migration() {
         ("vona", "late-knex", "late-typeorm", &pending, true),
         ("vona", "", "late-knex", &starts_tenants, true),
         ("vona", "", "late-knex", &booted, false),
-        ("vona", "", "late-knex", &starting_0_5_0, true),
-        ("vona", "", "late-knex", &booted_0_5_0, false),
     ] {
         let spec = |names: &str, pause: &str| {
             let app = json!({"name": "shop", "framework": framework, "drain": {"pause": pause}});

@@ -1,7 +1,5 @@
 //! When the user gets a notice about a workload, and when not.
 
-use cabloy_crds::agent_status::Problem;
-
 use super::*;
 
 impl World {
@@ -95,34 +93,17 @@ fn an_emptied_list_is_reported_until_the_next_change_after_its_repair() {
 }
 
 #[test]
-fn a_changed_secret_rolls_the_pods_with_its_own_notice_unless_it_has_locked_the_agent_out() {
-    for (has_new_address, reason, expected) in [
-        (
-            false,
-            ProblemKind::Timeout,
-            vec![WorkloadNotice::SecretsChanged],
-        ),
-        (
-            true,
-            ProblemKind::Timeout,
-            vec![WorkloadNotice::SecretAddressChanged],
-        ),
-        (false, ProblemKind::WrongPassword, vec![]),
+fn a_changed_secret_rolls_the_pods_with_its_own_notice() {
+    for (has_new_address, expected) in [
+        (false, WorkloadNotice::SecretsChanged),
+        (true, WorkloadNotice::SecretAddressChanged),
     ] {
         let (pod, (uid, report)) = pod_of("a", STARTED, LATER, None);
         let mut status = report.status().unwrap().clone();
         status.config.has_new_address = has_new_address;
-        status.problems.push(Problem {
-            reason,
-            message: String::new(),
-            path: None,
-        });
         let mut world = World::with_app(&json!({}));
         world.observed = observed_with([(pod, (uid, PollResult::Answered(Arc::new(status))))]);
-        assert_eq!(world.reconcile(&sound(&json!({}))), expected);
-        assert_eq!(
-            world.live.secrets_changed_at().is_some(),
-            !expected.is_empty()
-        );
+        assert_eq!(world.reconcile(&sound(&json!({}))), [expected]);
+        assert!(world.live.secrets_changed_at().is_some());
     }
 }
