@@ -63,10 +63,10 @@ pub struct ClaimData {
     pub deadline: Timestamp,
     /// Name of the pod that runs the attempt.
     pub pod: String,
-    /// UID of the pod. It is empty in claims of older agents.
+    /// UID of the pod. A stored claim may lack it.
     #[serde(default)]
     pub uid: String,
-    /// Kubernetes node of the pod. It is empty in claims of older agents.
+    /// Kubernetes node of the pod. A stored claim may lack it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub node: String,
     /// Number of earlier attempts that were not started. They use up no retry.
@@ -142,7 +142,7 @@ pub struct Run {
     round: Option<Box<Round>>,
     revision_numbers: BTreeMap<String, u64>,
     /// Whether the record has a final failure, so that the ledger refuses further attempts. For startup tasks, only
-    /// agents up to 0.2.0 record one.
+    /// a ledger up to 0.2.0 has one.
     is_sealed: bool,
     /// Whether an earlier attempt at a startup task has reported its success late, and the latest one may still run.
     has_unanswered_retry: bool,

@@ -143,7 +143,7 @@ impl Record {
     /// Returns the record [`LAST_TERM`]. A merge keeps that of the newest term, and its leader's before the others.
     #[must_use]
     pub fn last_term(token: u64, copy: TermCopy) -> Self {
-        // An agent of 0.2.0 seeds this record like any other, and later terms rewrite it. None writes so often.
+        // No other write reaches these numbers, so this record wins over a stored copy that was seeded like any other.
         let seq = match copy {
             TermCopy::Partial => u32::MAX - 1,
             TermCopy::Whole => u32::MAX,

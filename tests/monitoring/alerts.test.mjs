@@ -26,12 +26,12 @@ const follower = (pod, from, to, app) => agent('leader', pod, app, 0, from, to);
 const idleLeader = (pod, from, to, app) => agent('leader', pod, app, 1, from, to);
 const master = (pod, master, value, from, to) => agent('master_reachable', pod, { master }, value, from, to);
 const receiver = (pod, value, from, to) => agent('receiver_failing', pod, { receiver: 'ops' }, value, from, to);
-const oldLeader = (pod, state, from, to, labels) => [
+const stateOnly = (pod, state, from, to, labels) => [
   idleLeader(pod, from, to, labels?.app),
   agent('schedule_state', pod, { schedule: labels?.schedule ?? 'nightly', state, ...labels?.app }, 1, from, to),
 ];
 const leader = (pod, state, from, to, labels) => [
-  oldLeader(pod, state, from, to, labels),
+  stateOnly(pod, state, from, to, labels),
   agent(
     'schedule_failing',
     pod,
@@ -174,11 +174,11 @@ story(
 );
 
 story(
-  'a schedule alerts if the leader cannot use it, or is of an older version',
+  'a schedule alerts if the leader cannot use it, or only its state shows the failure',
   [
     operator(0, END),
     [idleLeader('a', 0, END), stored('Unknown', 0, 90), stored('Ok', 90, END)],
-    [oldLeader('a', 'Failed', 0, 80, { app: BLOG }), oldLeader('a', 'Ok', 80, END, { app: BLOG })],
+    [stateOnly('a', 'Failed', 0, 80, { app: BLOG }), stateOnly('a', 'Ok', 80, END, { app: BLOG })],
   ],
   [
     fires('CabloyScheduleNeedsAttention', NIGHTLY, 2, 91),
@@ -193,7 +193,7 @@ story(
     [leader('a', 'Ok', 0, 10), leader('a', 'Failed', 10, 11), leader('a', 'Ok', 11, END)],
     agent('ticks_total', 'a', { schedule: 'nightly', result: 'Failed' }, 1, 30, END),
     ['Running', 'NotRunYet', 'Suspended'].map(state => leader('a', state, 0, END, { schedule: state })),
-    ['Running', 'NotRunYet', 'Suspended'].map(state => oldLeader('a', state, 0, END, { schedule: state, app: BLOG })),
+    ['Running', 'NotRunYet', 'Suspended'].map(state => stateOnly('a', state, 0, END, { schedule: state, app: BLOG })),
   ],
   [],
 );

@@ -68,7 +68,7 @@ async fn resources_past_a_limit_get_their_status_and_harm_no_other() {
             suspended.to_string(),
             "BadTrigger: cabloy.io/suspend",
         ),
-        // Release 0.1.0-alpha.2 ran these.
+        // Stored resources may be this large.
         (
             "deepest",
             with_body("deepest", &nested(120)),

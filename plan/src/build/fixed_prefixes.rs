@@ -2,7 +2,7 @@
 //!
 //! The preload decides the prefix of a role with sentinels, and its releases have done that in two ways. Only a boot
 //! `ConfigMap` shows which one an app has used. So each new one inherits the answer from the one that the app works
-//! with. The agents' files could not keep it, because an earlier operator rewrites those after a rollback.
+//! with.
 
 use std::collections::BTreeSet;
 

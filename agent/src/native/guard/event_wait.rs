@@ -29,7 +29,7 @@ pub(super) struct EventWait {
     next: Option<Wait>,
     /// A blocked connection serves no other command, so this one is not shared.
     connection: Option<(Server, Connection)>,
-    /// Whether the server or its user lacks the command. The permissions in the manuals of earlier releases do.
+    /// Whether the server or its user lacks the command. Users have stored access control lists without it.
     is_refused: bool,
 }
 

@@ -87,7 +87,7 @@ impl SavedHash {
             .arg("COUNT")
             .arg(FIELDS_PER_READ);
         match scan.query_async(connection).await {
-            // The permissions in the manuals of earlier releases lack this command.
+            // Users have stored access control lists without this command.
             Err(error) if error.code() == Some("NOPERM") => {
                 Ok((0, connection.hgetall(&self.key).await?))
             }
