@@ -184,6 +184,12 @@ pub struct Switchover {
     /// Whether a person has confirmed that the keys on both servers are this app's.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_confirmed: bool,
+    /// Whether a person has confirmed that it may continue without the keys that cannot be copied.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub skips_keys: bool,
+    /// ID that this confirmation must name, if [`Self::id`] was confirmed before anybody knew of such keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skip_id: Option<u64>,
 }
 
 impl Switchover {
@@ -293,6 +299,9 @@ pub struct SwitchoverProgress {
     pub copied: u64,
     /// Reason why the agent that copies has not committed yet.
     pub delay: Option<Delay>,
+    /// Whether the delay names keys that cannot be copied, so that [`Switchover::skips_keys`] would end it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub can_skip_keys: bool,
     /// Reason why this switchover can never be exact.
     pub obstacle: Option<String>,
     /// Reason why the processes of this pod cannot borrow the old server.

@@ -325,14 +325,39 @@ impl Planner<'_> {
             old_silent_since: known.and_then(|known| known.old_silent_since),
             new_silent_since: known.and_then(|known| known.new_silent_since),
             is_confirmed: false,
+            skips_keys: false,
+            skip_id: known.and_then(|known| known.skip_id),
         };
         let reports = SwitchoverReports::of(self.observed, &open);
-        open.is_confirmed = is_named(&open, &self.validated.requests.confirmed_moves);
+        self.apply_confirmations(&mut open, known, &reports);
         open.stage = self.next_stage(&open, &reports);
         if known.is_none() {
             self.next.notices.extend(notices::start(&open));
         }
         open
+    }
+
+    /// A confirmation answers only the question that was open. One of the ownership must not drop keys later.
+    fn apply_confirmations(
+        &mut self,
+        open: &mut Switchover,
+        known: Option<&Switchover>,
+        reports: &SwitchoverReports<'_>,
+    ) {
+        let was_confirmed = known.is_some_and(|known| known.is_confirmed);
+        let was_skipping = known.is_some_and(|known| known.skips_keys);
+        if reports.can_skip_keys() && was_confirmed && !was_skipping && open.skip_id.is_none() {
+            open.skip_id = Some(self.new_id());
+        }
+
+        let confirmed = &self.validated.requests.confirmed_moves;
+        let is_id_confirmed = is_named(open, open.id, confirmed);
+        open.skips_keys = match open.skip_id {
+            Some(skip_id) => is_named(open, skip_id, confirmed),
+            None => is_id_confirmed && (was_skipping || reports.can_skip_keys()),
+        };
+        // The second confirmation overwrites the annotation of the first.
+        open.is_confirmed = is_id_confirmed || open.skips_keys;
     }
 
     /// Returns an ID that no move and no switchover has had, so that an annotation names only one of them.
@@ -346,7 +371,7 @@ impl Planner<'_> {
     }
 
     fn is_abandoned(&self, open: &Switchover) -> bool {
-        is_named(open, &self.validated.requests.abandoned_moves)
+        is_named(open, open.id, &self.validated.requests.abandoned_moves)
     }
 
     fn finish(mut self, obstacles: &BTreeMap<String, Obstacle>) -> Switchovers {
@@ -385,9 +410,9 @@ impl Planner<'_> {
     }
 }
 
-/// Returns whether a request names the switchover, by its ID and any of its roles.
-fn is_named(open: &Switchover, requests: &BTreeSet<(String, u64)>) -> bool {
+/// Returns whether a request names this ID, and any role of the switchover.
+fn is_named(open: &Switchover, id: u64, requests: &BTreeSet<(String, u64)>) -> bool {
     open.roles()
         .into_iter()
-        .any(|role| requests.contains(&(role, open.id)))
+        .any(|role| requests.contains(&(role, id)))
 }

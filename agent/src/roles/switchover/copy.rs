@@ -4,7 +4,11 @@
 //! only if it is a cache of the database, if an attempt has copied it, if the app has deleted it, or if [`Lineage`]
 //! shows that it is outdated.
 
-use cabloy_crds::switchover::Commit;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use cabloy_crds::switchover::{Commit, Switchover};
+use tokio::time::Instant;
 
 use super::lineage::{Lineage, Origin};
 use super::register::Register;
@@ -43,8 +47,12 @@ pub(super) struct KeyCopy<'a> {
     reserve: Option<u64>,
     /// Result so far. The register counts the deleted keys, and measures the pause.
     pub result: Commit,
-    /// Changed key that needed the most commands, with their number. It is the likely cause if no hold succeeds.
-    pub biggest_key: Option<(usize, Vec<u8>)>,
+    /// Changed big key whose copy took longest, with that time. It is the likely cause if no hold succeeds.
+    pub biggest_key: Option<(Duration, Vec<u8>)>,
+    /// Whether a person has allowed a commit without the keys that cannot be copied.
+    pub skips_keys: bool,
+    /// Keys whose changes are no longer copied, because that takes longer than a hold.
+    skipped: BTreeSet<Vec<u8>>,
 }
 
 impl<'a> KeyCopy<'a> {
@@ -53,6 +61,7 @@ impl<'a> KeyCopy<'a> {
         from: &'a OpenServer,
         register: &'a Register,
         lineage: Option<&'a Lineage>,
+        spec: &Switchover,
     ) -> Self {
         Self {
             pod,
@@ -62,6 +71,8 @@ impl<'a> KeyCopy<'a> {
             reserve: None,
             result: Commit::default(),
             biggest_key: None,
+            skips_keys: spec.skips_keys,
+            skipped: BTreeSet::new(),
         }
     }
 
@@ -95,7 +106,18 @@ impl<'a> KeyCopy<'a> {
         for prefix in prefixes {
             self.copy_prefix(prefix, prefixes).await?;
         }
-        Ok(())
+        self.check_complete()
+    }
+
+    /// Fails if a commit would lose a key or a part of one, unless a person has allowed that.
+    fn check_complete(&self) -> Result<(), Error> {
+        if self.result.incomplete.is_empty() || self.skips_keys {
+            return Ok(());
+        }
+        let keys = self.result.incomplete.join(", ");
+        Err(Error::Uncopyable(format!(
+            "some keys cannot be copied as they are: {keys}"
+        )))
     }
 
     /// Goes through the keys that the new server has already, because a search of the old one finds no deleted key.
@@ -175,8 +197,9 @@ impl<'a> KeyCopy<'a> {
     pub(super) async fn copy_changed(&mut self) -> Result<usize, Error> {
         let mut keys = self.register.take_changed_keys().await?;
         let count = keys.len();
-        keys.retain(|key| !is_agents(key));
+        keys.retain(|key| !is_agents(key) && !self.skipped.contains(key));
         self.copy(&keys).await?;
+        self.check_complete()?;
         Ok(count)
     }
 
@@ -206,7 +229,11 @@ impl<'a> KeyCopy<'a> {
             let big = big.into_iter().map(|(key, ..)| key.to_vec());
             for key in refused.into_iter().chain(big).collect::<Vec<_>>() {
                 let copy = self.register.own_key("piece");
-                if let Err(error) = self.copy_big(&key, &copy, lineage).await {
+                let started = Instant::now();
+                let copied = self.copy_big(&key, &copy, lineage).await;
+                let timed = Some((started.elapsed(), key.clone()));
+                self.biggest_key = self.biggest_key.take().max(timed);
+                if let Err(error) = copied {
                     // The next key must not continue this copy, and the next attempt needs its memory.
                     let unlink = command("UNLINK", &copy);
                     let removed = self.register.server.query::<()>(&unlink).await;
@@ -222,6 +249,14 @@ impl<'a> KeyCopy<'a> {
         Ok(())
     }
 
+    /// Leaves a key behind that the app keeps changing, and that no hold is long enough for.
+    pub(super) async fn skip(&mut self, key: Vec<u8>) -> Result<(), Error> {
+        self.leave_behind(&key, "it is too big for the pause")
+            .await?;
+        self.skipped.insert(key);
+        Ok(())
+    }
+
     /// Deletes an earlier copy of the key too, because the app would take it for the present value.
     async fn leave_behind(&mut self, key: &[u8], reason: &str) -> Result<(), Error> {
         let origin = self.lineage.map(|lineage| lineage.origin_of(key));
@@ -233,11 +268,9 @@ impl<'a> KeyCopy<'a> {
 
     /// A process that changes the key meanwhile reports it, so a torn copy is replaced before the commit.
     async fn copy_big(&mut self, key: &[u8], copy: &str, lineage: &Lineage) -> Result<(), Error> {
-        let mut pieces = 0;
         if let Some(mut reader) = Reader::open(self.from, key).await? {
             let to = &self.register.server;
             while reader.copy_piece(to, copy.as_bytes()).await? {
-                pieces += 1;
                 if let Some(error) = self.lack_of_memory().await? {
                     return Err(error);
                 }
@@ -250,24 +283,20 @@ impl<'a> KeyCopy<'a> {
         read.cmd("PTTL").arg(key).cmd("GET").arg(&lineage.main.key);
         let (ttl, id): (i64, Option<String>) = self.from.query_all(&read).await?;
         lineage.check(id.as_deref(), self.from)?;
-        self.register.rename(key, copy, ttl).await?;
-        if self
-            .biggest_key
-            .as_ref()
-            .is_none_or(|(most, _)| pieces >= *most)
-        {
-            self.biggest_key = Some((pieces, key.to_vec()));
-        }
-        Ok(())
+        self.register.rename(key, copy, ttl).await
     }
 
-    /// Such a key does not stop the switchover. A plain rollout would leave all keys behind.
     fn record_incomplete(&mut self, key: &[u8], reason: &str) {
         let entry = format!("{} ({reason})", printable(key));
         let named = &mut self.result.incomplete;
-        if named.len() < MAX_NAMED && !named.contains(&entry) {
-            tracing::warn!(key = entry, "the new server cannot take a key as it is");
+        if named.contains(&entry) {
+            return;
+        }
+        if named.len() < MAX_NAMED {
+            tracing::warn!(key = entry, "cannot copy a key as it is");
             named.push(entry);
+        } else if named.len() == MAX_NAMED {
+            named.push("further keys".to_owned());
         }
     }
 }

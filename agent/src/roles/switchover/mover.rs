@@ -46,6 +46,10 @@ const RETRY_DELAY: Duration = Duration::from_secs(15);
 /// Time without a successful hold after which a person should know.
 const STUCK_AFTER: Duration = Duration::from_secs(30);
 
+/// Time for the copy of one changing key from which no hold can succeed. A hold lasts 700 ms, and copies such a key
+/// twice: at its start, and after the last reports.
+const TOO_SLOW_FOR_HOLD: Duration = Duration::from_millis(350);
+
 /// Number of failed attempts of one agent that a restart or a failover can explain.
 const MAX_QUIET_FAILURES: u32 = 3;
 
@@ -179,7 +183,10 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
         | Error::Uncopyable(_) => Delay::Stuck(message),
     };
     tracing::warn!(%error, "cannot switch the app to another server");
-    let stored = register.set_delay(Some(&delay)).await;
+    let stored = match error {
+        Error::Uncopyable(keys) => register.set_skippable_delay(keys.clone()).await,
+        _ => register.set_delay(Some(&delay)).await,
+    };
     stored.or_log("store why a switchover waits");
     if !matches!(delay, Delay::Retrying(_)) {
         // This attempt keeps the register meanwhile, so that no other agent repeats the failure at once.
@@ -221,7 +228,7 @@ async fn switch(
     } else {
         Some(Lineage::read(spec, &prefixes.copied, from, &register.server).await?)
     };
-    let mut copy = KeyCopy::new(pod, from, register, lineage.as_ref());
+    let mut copy = KeyCopy::new(pod, from, register, lineage.as_ref(), spec);
     copy.copy_prefixes(&prefixes.copied).await?;
     register.set_delay(None).await?;
 
@@ -307,12 +314,18 @@ async fn hold_and_commit(
         };
 
         tracing::info!(cause, "cannot commit the switchover yet");
-        let delay = if started.elapsed() < STUCK_AFTER {
-            Delay::Retrying(cause)
+        if started.elapsed() < STUCK_AFTER {
+            register.set_delay(Some(&Delay::Retrying(cause))).await?;
         } else {
-            Delay::Stuck(cause)
-        };
-        register.set_delay(Some(&delay)).await?;
+            match too_big_key(&outcome, copy) {
+                Some(key) if copy.skips_keys => {
+                    copy.skip(key).await?;
+                    (pause, backoff) = (FIRST_BACKOFF, FIRST_BACKOFF);
+                }
+                Some(_) => register.set_skippable_delay(cause).await?,
+                None => register.set_delay(Some(&Delay::Stuck(cause))).await?,
+            }
+        }
         if matches!(outcome, Outcome::Silent(_)) {
             return Err(Error::Unable(WaitReason::MemberSilent));
         }
@@ -337,6 +350,13 @@ async fn commit_in_hold(copy: &mut KeyCopy<'_>, register: &Register) -> Result<O
             }
         }
     }
+}
+
+/// Returns a key that has prevented the commit on its own, however few other keys the app changes.
+fn too_big_key(outcome: &Outcome, copy: &KeyCopy<'_>) -> Option<Vec<u8>> {
+    let (time, key) = copy.biggest_key.as_ref()?;
+    let has_waited_for_keys = matches!(outcome, Outcome::KeysChanged | Outcome::Expired);
+    (has_waited_for_keys && *time >= TOO_SLOW_FOR_HOLD).then(|| key.clone())
 }
 
 /// Describes why a try has not led to the commit. Returns `None` if it has.

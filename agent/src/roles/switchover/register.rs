@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::switchover::{Commit, Delay, Switchover};
 use redis::{Cmd, ToRedisArgs};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::log::OrLog as _;
@@ -21,9 +22,20 @@ pub(super) struct Snapshot {
     pub commit: Option<Commit>,
     pub copied: u64,
     pub delay: Option<Delay>,
+    pub can_skip_keys: bool,
     /// Pod in which a process uses the new server already.
     pub bypassed_by: Option<String>,
     pub prefixes: Vec<ReportedPrefix>,
+}
+
+/// Field `delay` of the register. The flag is in the same field, so that it ends with its delay.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StoredDelay {
+    #[serde(flatten)]
+    delay: Delay,
+    #[serde(default)]
+    can_skip_keys: bool,
 }
 
 /// `keyPrefix` of a client that is configured for the new server. The client need not take part in the switchover.
@@ -99,6 +111,8 @@ impl Register {
                 prefix: prefix.to_owned(),
             })
         });
+        let stored: Option<StoredDelay> =
+            text("delay").and_then(|json| serde_json::from_str(json).or_log("parse a delay"));
         Ok(Snapshot {
             incarnation: text("incarnation").cloned(),
             commit: text("committed").map(|_| Commit {
@@ -111,8 +125,8 @@ impl Register {
                 incomplete: list("incomplete").unwrap_or_default(),
             }),
             copied,
-            delay: text("delay")
-                .and_then(|json| serde_json::from_str(json).or_log("parse a delay")),
+            can_skip_keys: stored.as_ref().is_some_and(|stored| stored.can_skip_keys),
+            delay: stored.map(|stored| stored.delay),
             bypassed_by: text("bypassedBy").map(|pod| printable(pod.as_bytes())),
             prefixes: prefixes.collect(),
         })
@@ -144,6 +158,15 @@ impl Register {
     pub(super) async fn set_delay(&self, delay: Option<&Delay>) -> Result<(), Error> {
         let json = delay.map(|delay| json!(delay).to_string());
         self.run("delay", json.unwrap_or_default()).await
+    }
+
+    /// Stores that the switchover waits because of keys that a person may leave behind.
+    pub(super) async fn set_skippable_delay(&self, message: String) -> Result<(), Error> {
+        let stored = StoredDelay {
+            delay: Delay::Stuck(message),
+            can_skip_keys: true,
+        };
+        self.run("delay", json!(stored).to_string()).await
     }
 
     pub(super) async fn forget_silent_members(&self) -> Result<(), Error> {

@@ -90,6 +90,7 @@ fn add_register(
         commit,
         copied,
         delay,
+        can_skip_keys,
         bypassed_by,
         prefixes,
     } = snapshot;
@@ -104,6 +105,7 @@ fn add_register(
     progress.void_permit = void_permit.map(str::to_owned);
     progress.incarnation = incarnation;
     progress.delay = delay;
+    progress.can_skip_keys = can_skip_keys;
     if let Some(pod) = bypassed_by {
         progress.obstacle = Some(format!(
             "the preload does not recognize the Redis clients of the app in pod {pod}"

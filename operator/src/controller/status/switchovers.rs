@@ -91,7 +91,8 @@ fn problem(
 ) -> Option<String> {
     let from = &open.from.server;
     let annotate = annotate_command(validated);
-    let request = format!("{}/{}", open.roles().first()?, open.id);
+    let role = open.roles().into_iter().next()?;
+    let request = format!("{role}/{}", open.id);
     let abandon = format!("{annotate} {ABANDON_MOVE}={request}");
 
     let dead_after = DEAD_AFTER.as_secs();
@@ -129,6 +130,13 @@ fn problem(
         format!("the app works on {from} meanwhile; to switch without its keys: {abandon}");
     match reports.delay()? {
         Delay::Retrying(_) => None,
+        // The next attempt removes this delay.
+        Delay::Stuck(_) if reports.can_skip_keys() && open.skips_keys => None,
+        Delay::Stuck(cause) if reports.can_skip_keys() => Some(format!(
+            "{cause}; the app works on {from} meanwhile; remove the cause, or switch with all \
+             that can be copied: {annotate} {CONFIRM_MOVE}={role}/{}",
+            open.skip_id.unwrap_or(open.id)
+        )),
         Delay::Stuck(cause) | Delay::Unknown { message: cause } => {
             Some(format!("{cause}; {way_out}"))
         }

@@ -137,6 +137,12 @@ impl<'a> SwitchoverReports<'a> {
     pub fn delay(&self) -> Option<&'a Delay> {
         self.0.iter().find_map(|report| report.delay.as_ref())
     }
+
+    /// Returns whether that agent waits because of keys that cannot be copied.
+    #[must_use]
+    pub fn can_skip_keys(&self) -> bool {
+        self.0.iter().any(|report| report.can_skip_keys)
+    }
 }
 
 /// What all agents together know about one server.

@@ -1,5 +1,7 @@
 //! Which keys a switchover copies, keeps and deletes.
 
+use cabloy_crds::object_names::CONFIRM_MOVE;
+use cabloy_crds::switchover::SwitchoverProgress;
 use cabloy_testkit::redis::Version;
 use cabloy_testkit::require;
 
@@ -7,6 +9,21 @@ use super::*;
 
 fn count(server: &Redis, pattern: &str) -> usize {
     server.run::<Vec<String>>(&["KEYS", pattern]).len()
+}
+
+/// Asserts that the switchover waits because of this key. Then follows the advice of the status, and awaits the commit.
+async fn confirm_when_named(shop: &mut Shop, key: &str) -> Result<()> {
+    let names_key = |report: &SwitchoverProgress| matches!(&report.delay, Some(Delay::Stuck(cause)) if cause.contains(key));
+    shop.until("the name of the key", |shop| {
+        shop.open().is_none() || shop.reports().into_iter().any(names_key)
+    })
+    .await?;
+    let open = shop.open().expect("the switchover waits");
+    assert!(shop.reports().iter().any(|report| report.can_skip_keys));
+
+    let request = format!("{}/{}", open.roles()[0], open.skip_id.unwrap_or(open.id));
+    shop.annotations.insert(CONFIRM_MOVE.into(), request);
+    shop.until("the commit", |shop| shop.open().is_none()).await
 }
 
 #[tokio::test]
@@ -150,7 +167,12 @@ async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_
         assert!(matches!(ttls[..], [-1, 1..=601]), "{key}: {ttls:?}");
     }
 
-    switch_idle_app(&mut shop, at(&older)).await.unwrap();
+    shop.spec["redis"] = at(&older);
+    shop.add_pod(AppMode::Idle).await.unwrap();
+    shop.stop_pod(0).await.unwrap();
+    confirm_when_named(&mut shop, "default_shop:small")
+        .await
+        .unwrap();
     for text in [
         "default_shop:small (its fields no longer expire)",
         "default_shop:big (its fields no longer expire)",
@@ -195,5 +217,44 @@ async fn big_keys_neither_fill_the_new_server_nor_keep_the_switchover_open() -> 
         |server: &Redis| server.run::<redis::Value>(&["XINFO", "GROUPS", "default_shop:stream"]);
     assert_eq!(groups(&new), groups(&old));
     assert!(new.run::<i64>(&["PTTL", "default_shop:stream"]) > 0);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_key_that_cannot_be_copied_stays_behind_only_after_a_confirmation() -> Result<()> {
+    let old = Redis::builder().setting("rdbcompression", "no").start();
+    let new = Redis::start();
+    let fill = "redis.call('XADD', 'default_shop:huge', '*', 'field', string.rep('x', 20000000))";
+    let () = old.run(&["EVAL", fill, "0"]);
+    set(&old, "cache_shop:ann", "token");
+    let mut shop = Shop::new(&at(&old))?;
+    shop.add_pod(AppMode::Idle).await?;
+    shop.spec["redis"] = at(&new);
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+
+    confirm_when_named(&mut shop, "default_shop:huge").await?;
+    assert!(has_event(&shop, "SwitchedOver", "huge (not copied"));
+    assert!(get(&new, "cache_shop:ann").is_some());
+    assert_eq!(count(&new, "*:huge") + count(&new, "*:piece:*"), 0);
+    assert_eq!(count(&old, "*:huge"), 1);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_changing_key_that_is_too_big_for_the_pause_stays_behind_after_a_confirmation()
+-> Result<()> {
+    let (old, new) = (Redis::start(), Redis::start());
+    let mut shop = rolled_out(&old, &new).await?;
+    // The app writes to this hash in each round.
+    let fill = "for i = 1, 200000 do redis.call('HSET', 'io_shop:big', 'more ' .. i, i) end";
+    let () = old.run(&["EVAL", fill, "0"]);
+
+    confirm_when_named(&mut shop, "io_shop:big").await?;
+    assert!(has_event(&shop, "SwitchedOver", "io_shop:big (not copied"));
+    assert!(!new.run::<bool>(&["HEXISTS", "io_shop:big", "more 1"]));
+    assert!(get(&new, "io_shop:count").is_some());
     Ok(())
 }

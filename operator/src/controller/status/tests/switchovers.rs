@@ -40,6 +40,12 @@ fn an_open_switchover_keeps_data_moved_false_and_says_what_it_waits_for() {
         ),
         (
             &permitted,
+            json!({ "delay": { "kind": "Stuck", "message": "a key" }, "canSkipKeys": true }),
+            "DataNotMoved",
+            "confirm-move=auth/7",
+        ),
+        (
+            &permitted,
             delay("OwnershipUnclear"),
             "DataNotMoved",
             "confirm-move=auth/7",

@@ -226,6 +226,42 @@ fn a_confirmation_ends_the_doubt_about_the_switchover_with_its_role_and_id() {
 }
 
 #[test]
+fn only_a_confirmation_after_keys_were_named_leaves_them_behind() {
+    for was_confirmed in [false, true] {
+        let mut world = World::with_io_on_b();
+        let id = world.open().id;
+        // Stores the result, as the operator does.
+        let confirm = |world: &mut World, id: u64| {
+            let mut validated = sound(&world.spec);
+            validated.requests.confirmed_moves = [("io".into(), id)].into();
+            let built = build(&validated, &world.observed, &settings()).unwrap();
+            let file = world.observed.agent_file.as_mut().unwrap();
+            file.switchovers = built.moves.switchovers.state;
+            file.switchovers.open[0].clone()
+        };
+        world.agents_see(|progress| progress.can_skip_keys = true);
+        let named = world.observed.reports.clone();
+        world.agents_see(|progress| progress.can_skip_keys = false);
+        let unnamed = world.observed.reports.clone();
+        if was_confirmed {
+            assert!(!confirm(&mut world, id).skips_keys);
+        }
+
+        world.observed.reports = named;
+        let open = confirm(&mut world, id);
+        assert_eq!(open.skips_keys, !was_confirmed);
+        let asked = open.skip_id.unwrap_or(id);
+        assert_eq!(asked != id, was_confirmed);
+        assert!(confirm(&mut world, asked).skips_keys);
+
+        // The next attempt removes the delay.
+        world.observed.reports = unnamed;
+        let open = confirm(&mut world, asked);
+        assert!(open.skips_keys && open.is_confirmed);
+    }
+}
+
+#[test]
 fn switchovers_and_moves_of_one_edit_have_different_ids() {
     let mut world = World::running(&json!({}));
     let roles =
