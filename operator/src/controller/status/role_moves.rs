@@ -8,8 +8,8 @@ use cabloy_crds::{
     names::BOOT_DIR,
     object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE},
     problem::{ConditionStatus, ConditionType, ProblemKind},
-    resource::{RedlockMoveStatus, RoleMoveStatus},
-    role_move::{Doubt, MoveDetails, MoveEnd, MovedData, RoleMove},
+    resource::{DataMove, RedlockMoveStatus, RoleMoveStatus},
+    role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, RoleMove},
     switchover::FinishedSwitchover,
 };
 use cabloy_plan::{
@@ -231,7 +231,7 @@ pub(super) fn waiting_for(mut pods: Vec<&AgentPod>, observed: &ObservedState) ->
     parts.join(": ")
 }
 
-/// Adds to a True `DataMoved` how each move and switchover has ended.
+/// Adds to a True `DataMoved` how each move and switchover has ended, and whether data has stayed behind.
 ///
 /// While an edit is being tested, the condition becomes Unknown instead, because the app still needs the old servers.
 pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, moves: &RoleMoves) {
@@ -279,11 +279,34 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
             "an edit of Redis has not passed its test: keep the old servers",
         );
     } else if !parts.is_empty() {
-        *condition = draft(
-            type_,
-            ConditionStatus::True,
-            &condition.reason,
-            parts.join("; "),
-        );
+        // The condition stays True, because nothing will move any more, and scripts wait for that.
+        let reason = if has_left_data(validated, moves) {
+            "DataLeftBehind"
+        } else {
+            &condition.reason
+        };
+        *condition = draft(type_, ConditionStatus::True, reason, parts.join("; "));
     }
+}
+
+/// Returns whether an old server may have data that the new one never got.
+fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
+    let asks_for_no_move = |role: &String| {
+        let written = validated.spec.redis.roles.get(role);
+        written.is_some_and(|role| role.data_move == Some(DataMove::None))
+    };
+    let is_partial = |finished: &FinishedSwitchover| {
+        let is_forced = finished.commit.pause_ms.is_none();
+        is_forced
+            || !finished.commit.incomplete.is_empty()
+            || finished.roles.iter().any(asks_for_no_move)
+    };
+    let keeps_data = |server: &FormerServer| match server.end {
+        MoveEnd::Abandoned | MoveEnd::NotWanted => true,
+        MoveEnd::Verified | MoveEnd::NeverUsed => false,
+    };
+    let switchovers = &moves.switchovers.state;
+    switchovers.finished.iter().any(is_partial)
+        || !switchovers.given_up.is_empty()
+        || moves.former.iter().any(keeps_data)
 }

@@ -97,6 +97,43 @@ fn a_finished_switchover_shows_its_pause() {
 }
 
 #[test]
+fn data_that_has_stayed_behind_is_not_reported_as_moved() {
+    let switched = |commit: Value| {
+        let finished = json!({
+            "roles": ["auth"], "from": "old", "to": "new", "at": "2026-01-02T03:04:05Z", "commit": commit,
+        });
+        json!({ "finished": [finished] })
+    };
+    let whole = switched(json!({ "pauseMs": 9 }));
+    let without_key = switched(json!({ "pauseMs": 9, "incomplete": ["log (not copied)"] }));
+    let forced = switched(json!({}));
+    let given_up = json!({ "givenUp": [{ "to": "new", "summary": "old is full" }] });
+    let plain = json!({});
+    let no_move = json!({ "redis": { "roles": { "auth": { "move": "None" } } } });
+    for (spec, switchovers, end, reason) in [
+        (&plain, &whole, "Verified", "Moved"),
+        (&plain, &whole, "NeverUsed", "Moved"),
+        (&plain, &whole, "Abandoned", "DataLeftBehind"),
+        (&plain, &whole, "NotWanted", "DataLeftBehind"),
+        (&plain, &without_key, "Verified", "DataLeftBehind"),
+        (&plain, &forced, "Verified", "DataLeftBehind"),
+        (&plain, &given_up, "Verified", "DataLeftBehind"),
+        (&no_move, &whole, "Verified", "DataLeftBehind"),
+    ] {
+        let former = json!({ "role": "queue", "from": "old", "to": "new", "end": end });
+        let mut applied = rolled_out();
+        applied.moves.former = vec![serde_json::from_value(former).unwrap()];
+        applied.moves.switchovers.state = serde_json::from_value(switchovers.clone()).unwrap();
+        let status = status_of(spec, &observed(vec![leader("web-0")]), &applied);
+        assert_eq!(
+            condition(&status, "DataMoved"),
+            format!("True:{reason}"),
+            "{spec} {switchovers} {end}"
+        );
+    }
+}
+
+#[test]
 fn a_broken_old_pod_that_no_rollout_replaces_is_named_with_the_command_that_ends_it() {
     let mut observed = observed(vec![leader("web-0")]);
     observed.at = now();
