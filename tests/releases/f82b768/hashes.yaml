@@ -207,3 +207,56 @@ spec:
   template:
     metadata: {labels: {app: commands-worker}}
     spec: {containers: [{name: app, image: "shop:2", livenessProbe: {tcpSocket: {port: 3000}}}]}
+---
+apiVersion: cabloy.io/v1alpha1
+kind: CabloyCluster
+metadata: {name: after-boot}
+spec:
+  app: {framework: cabloy4}
+  workloads: [{name: after-boot}]
+  redis: {host: redis}
+  startups: [{name: index, afterBoot: true, target: {command: [node, scripts/build-index.js]}}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: after-boot}
+spec:
+  selector: {matchLabels: {app: after-boot}}
+  template:
+    metadata: {labels: {app: after-boot}}
+    spec: {containers: [{name: app, image: "shop:1"}]}
+---
+apiVersion: cabloy.io/v1alpha1
+kind: CabloyCluster
+metadata: {name: node-options}
+spec:
+  app: {framework: generic}
+  workloads: [{name: node-options, nodeOptions: --max-old-space-size=512}]
+  redis: {host: redis}
+  startups: [{name: migrate, target: {command: [npx, knex, "migrate:latest"]}}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: node-options}
+spec:
+  selector: {matchLabels: {app: node-options}}
+  template:
+    metadata: {labels: {app: node-options}}
+    spec: {containers: [{name: app, image: "shop:1"}]}
+---
+apiVersion: cabloy.io/v1alpha1
+kind: CabloyCluster
+metadata: {name: sentinels}
+spec:
+  app: {framework: vona, configMerge: true}
+  workloads: [{name: sentinels}]
+  redis: {connections: {default: {sentinel: {masterName: main, nodes: [{host: sentinel}]}}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: sentinels}
+spec:
+  selector: {matchLabels: {app: sentinels}}
+  template:
+    metadata: {labels: {app: sentinels}}
+    spec: {containers: [{name: app, image: "shop:1"}]}
