@@ -2,14 +2,20 @@
 //
 // Old pods take their ticks from the old server. New pods add the same schedules to the new one, so each tick exists
 // twice. Both kinds of pods reach the old server. There each claims a tick for its own server, and the first claim
-// wins.
+// wins. The app may remove finished jobs, so only the claim proves that a tick has run. The agent's `take.lua` reads it
+// too, when it moves the jobs that old pods have left.
 'use strict';
 
 const { redisOf } = require('./bullmq.cjs');
 const { log } = require('./hooks.cjs');
 const { duplicate } = require('./leader-file.cjs');
 
-const CLAIM = "redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) return redis.call('GET', KEYS[1])";
+/** Claims each key for its value, and returns 1 if all have it. The last argument is the time to live. */
+const CLAIM = `for index, key in ipairs(KEYS) do
+  redis.call('SET', key, ARGV[index], 'NX', 'PX', ARGV[#ARGV])
+  if redis.call('GET', key) ~= ARGV[index] then return 0 end
+end
+return 1`;
 
 /** Time for which a claim is kept. The other tick may wait that long for a worker. */
 const CLAIM_TTL_MS = 24 * 60 * 60 * 1000;
@@ -67,7 +73,7 @@ async function isStale(oldServer, job) {
  * A tick that runs twice is better than one that is lost. So it runs if the old server does not answer.
  * @param {any} job A tick.
  * @param {string} schedule
- * @returns {Promise<boolean>} Whether a pod on the other server has claimed or run this tick.
+ * @returns {Promise<boolean>} Whether another job has claimed or run this tick.
  */
 async function isDuplicate(job, schedule) {
   const move = leaderFile && leaderFile.read().moves.find(({ data, unused }) => data.jobs && !unused);
@@ -87,7 +93,9 @@ async function isDuplicate(job, schedule) {
     // The command fails with the same error.
     connection = duplicate(client, { ...leaderFile.optionsOf({ client: move.from }), ...OPTIONS }, () => {});
     if (await isStale(connection, job)) return true;
-    return (await connection.eval(CLAIM, 1, key, ownServer, CLAIM_TTL_MS)) !== ownServer;
+    // After a move, both jobs of a tick can reach one server with the same ID. Their timestamps tell them apart.
+    const keys = [key, `${key}:${job.id}`];
+    return (await connection.eval(CLAIM, keys.length, ...keys, ownServer, String(job.timestamp), CLAIM_TTL_MS)) === 0;
   } catch (error) {
     log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);
     pausedUntil = Date.now() + PAUSE_MS;

@@ -171,11 +171,22 @@ end
 
 local counts = {moved = 0, duplicates = 0, renamed = 0}
 
+-- Removes a job that has finished without running its tick, because the job from the other server had claimed it. That
+-- one may have stalled, or wait for another attempt.
+local function remove_unrun_tick(prefix, id)
+  local is_tick = string.sub(id, 1, 7) == 'repeat:'
+  if is_tick and redis.pcall('HGET', prefix .. id, 'returnvalue') == '"cabloy:duplicate"' then
+    redis.call('ZREM', prefix .. 'completed', id)
+    redis.call('UNLINK', prefix .. id)
+  end
+end
+
 local function add(job)
   local prefix, id, state, queue = job.prefix, job.id, job.state, queues[job.prefix]
   local fields = fields_of(job.values[''], job.pieces[''] and job.pieces[''] .. staged)
+  remove_unrun_tick(prefix, id)
   local is_taken = redis.call('EXISTS', prefix .. id) == 1
-  if is_duplicate(job, fields, is_taken) then
+  if job.has_run or is_duplicate(job, fields, is_taken) then
     job.is_stored, counts.duplicates = true, counts.duplicates + 1
     return report(job, 'duplicated', 'jobId', id)
   end

@@ -65,6 +65,38 @@ local function stays(id, score, fields)
   return (is_next_tick and is_native(fields.rjk)) or has_parent_here(fields)
 end
 
+-- Returns the table in a JSON text, or an empty one. The app may store anything.
+local function decode(text)
+  local is_json, value = pcall(cjson.decode, text or '')
+  return is_json and type(value) == 'table' and value or {}
+end
+
+-- Returns whether another job has run this tick of a native schedule. The new server cannot tell, because the app may
+-- remove finished jobs. preload/tick-claims.cjs writes the claim when a job starts, so a job that has started may be
+-- its holder, and must continue.
+local function is_claimed_by_other(id, fields)
+  local due = tonumber(string.match(id, '^repeat:.*:(%d+)$') or '')
+  if not due then
+    return false
+  end
+  -- A worker that requeues a job resets its counter, but not `processedOn`. The first counter is that of BullMQ 5.
+  local counters = redis.call('HMGET', prefix .. id, 'ats', 'attemptsMade')
+  local starts = counters[1] or counters[2]
+  if starts and starts ~= '0' or not starts and fields.processedOn then
+    return false
+  end
+  local timetable, data = decode(fields.opts)['repeat'], decode(fields.data).data
+  if type(timetable) ~= 'table' or type(data) ~= 'table' then
+    return false
+  end
+  -- Vona has the first form, and CabloyJS 4 the second.
+  local schedule = type(data.scheduleName) == 'string' and string.gsub(data.scheduleName, ':', '.', 1)
+    or tostring(data.module) .. '.' .. tostring(data.name)
+  local every = tonumber(timetable.every or 0) or 0
+  local slot = string.format('%.0f', every > 0 and math.floor(due / every) or due)
+  return redis.call('EXISTS', root .. 'cabloy-agent:tick:' .. queue .. ':' .. schedule .. ':' .. slot) == 1
+end
+
 -- Stores a record in a hash. Only then removes its keys, because Redis does not roll back a script that fails.
 local function keep(job, key, values)
   local name = move .. ' ' .. queue .. ' ' .. (state == 'repeat' and 'repeat ' or '') .. job.id
@@ -124,6 +156,7 @@ local function take_job(id, score)
     end
   end
   local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
+  job.has_run = state ~= 'failed' and is_claimed_by_other(id, fields) or nil
   local owner = fields.deid and prefix .. 'de:' .. fields.deid
   if owner and redis.call('GET', owner) == id then
     job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid)

@@ -5,6 +5,7 @@ mod evidence;
 mod failover;
 mod native_results;
 mod property;
+mod ticks;
 mod wrong_edits;
 
 use std::collections::{BTreeMap, BTreeSet};
