@@ -166,6 +166,7 @@ async fn poll_and_save(
             saved: SavedResults::load(connection, context.keys).await?,
             other_servers: OtherServers::default(),
             began: Instant::now(),
+            first_poll: time(context.snapshot.now),
         },
     };
     let results = watch.poll(connection, context).await?;
@@ -212,6 +213,8 @@ pub(super) struct ResultWatch {
     saved: SavedResults,
     other_servers: OtherServers,
     began: Instant,
+    /// The same time by the clock of Redis. No other leader has seen a request that was accepted after it.
+    first_poll: Timestamp,
 }
 
 impl ResultWatch {
@@ -226,7 +229,7 @@ impl ResultWatch {
         self.other_servers
             .merge_results(connection, context, &mut self.saved)
             .await;
-        manual_runs::start(connection, context, &mut self.saved.records).await?;
+        let waiting_runs = self.start_manual_runs(connection, context).await?;
         let (mut observations, finished) = self.read_queues(connection, context).await?;
 
         // A schedule that is taken over has its state in the ledger.
@@ -247,6 +250,7 @@ impl ResultWatch {
         if pod_reports.has_restored() {
             problems.push(pod_reports.restored(loss_cause(connection, context).await?));
         }
+        problems.extend(waiting_runs);
         problems.extend(coverage::problems(context, &schedules, observations.len()));
         Ok(Results {
             schedules,

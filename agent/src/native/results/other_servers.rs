@@ -10,7 +10,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::RedisClient;
 use cabloy_crds::role_move::{MovedData, Ownership};
 use jiff::Timestamp;
-use redis::{RedisError, RedisResult};
+use redis::{AsyncCommands as _, RedisError, RedisResult};
 use tokio::time::Instant;
 
 use super::PollContext;
@@ -160,12 +160,27 @@ async fn has_same_token(
     Ok(hash.token(own).await? == hash.token(other).await?)
 }
 
+/// Server whose records are not merged.
+struct UnreadServer {
+    end: MoveEnd,
+    next_attempt: Instant,
+    /// Whether the last attempt has found that it is the leader's own server.
+    is_alias: bool,
+}
+
+/// Whether another server has a key.
+pub(super) enum Lookup {
+    Found,
+    Absent,
+    /// This server cannot be read.
+    Unknown(String),
+}
+
 /// Other servers of the open moves, by their names.
 #[derive(Default)]
 pub(super) struct OtherServers {
     open: BTreeMap<String, OtherServer>,
-    /// The rest, with the time of the next attempt to open them.
-    unread: BTreeMap<String, (MoveEnd, Instant)>,
+    unread: BTreeMap<String, UnreadServer>,
     /// Name of the leader's own server in the moves.
     own: Option<String>,
     /// [`SavedResults::counted`] at the last merge. Later events are told apart by cursors, which are exact.
@@ -187,23 +202,51 @@ impl OtherServers {
             if end.is_own(context) {
                 self.own = Some(name);
             } else if !self.open.contains_key(&name) {
-                let next = self.unread.get(&name).map_or(now, |(_, at)| *at);
-                self.unread.insert(name, (end, next));
+                let last = self.unread.get(&name);
+                let server = UnreadServer {
+                    end,
+                    next_attempt: last.map_or(now, |last| last.next_attempt),
+                    is_alias: last.is_some_and(|last| last.is_alias),
+                };
+                self.unread.insert(name, server);
             }
         }
 
-        let due = self
-            .unread
-            .extract_if(.., |name, (_, next)| *next <= now || !moving.contains(name));
-        for (name, (end, _)) in due.collect::<Vec<_>>() {
+        let due = self.unread.extract_if(.., |name, server| {
+            server.next_attempt <= now || !moving.contains(name)
+        });
+        for (name, UnreadServer { end, .. }) in due.collect::<Vec<_>>() {
             let opened = Box::pin(OtherServer::open(&end, own, context, results)).await;
+            let is_alias = matches!(opened, Err(Error::Alias));
             if let Some(server) = opened.or_log("read the results on another server of a move") {
                 self.open.insert(name, server);
                 self.counted_before.clone_from(&results.counted);
             } else if moving.contains(&name) {
-                self.unread.insert(name, (end, now + RETRY_INTERVAL));
+                let server = UnreadServer {
+                    end,
+                    next_attempt: now + RETRY_INTERVAL,
+                    is_alias,
+                };
+                self.unread.insert(name, server);
             }
         }
+    }
+
+    /// Looks for a key on each of them.
+    pub(super) async fn find(&mut self, key: &str) -> Lookup {
+        if let Some((name, _)) = self.unread.iter().find(|(_, server)| !server.is_alias) {
+            return Lookup::Unknown(name.clone());
+        }
+        for (name, server) in &mut self.open {
+            let exists: RedisResult<bool> = server.connection.exists(key).await;
+            let exists = exists.map_err(|error| classify(&error));
+            match exists.or_log("look for a key on another server of a move") {
+                Some(true) => return Lookup::Found,
+                Some(false) => {}
+                None => return Lookup::Unknown(name.clone()),
+            }
+        }
+        Lookup::Absent
     }
 
     /// Adds their finished jobs to those of the leader's server, and returns their active ones. A server whose move has

@@ -311,3 +311,95 @@ async fn the_results_of_another_installation_are_not_taken() {
     fail_tick(&world.new, 2, "in staging", 1);
     assert_eq!(errors(&copy, "in staging").await, ["in staging"]);
 }
+
+fn request_run(world: &World, trigger: &str) {
+    let now = json!(Timestamp::now());
+    world
+        .stage
+        .files
+        .edit(|file| file["guard"]["requests"]["triggers"][TASK][trigger] = now.clone());
+}
+
+fn manual_id(trigger: &str) -> String {
+    format!("cabloy~{TASK}~{trigger}")
+}
+
+fn has_manual_job(server: &Redis, trigger: &str) -> bool {
+    server.run(&["EXISTS", &format!("{QUEUE}{}", manual_id(trigger))])
+}
+
+/// Returns a world in which each server has a record of the schedule, and the old one has the manual run `once`.
+async fn world_with_manual_run() -> World {
+    let world = world();
+    let lead_on = async |name: &str, server: &Redis| {
+        let queue = client(server.addr().port());
+        world.stage.files.role("queue", &queue);
+        let agent = world.stage.agent(name).start();
+        let is_saved = async || server.run::<bool>(&["HEXISTS", RESULTS, TASK]);
+        wait::until("the record", SOON, is_saved).await;
+        agent
+    };
+    lead_on("new", &world.new).await.kill();
+    let agent = lead_on("old", &world.old).await;
+    request_run(&world, "once");
+    let has_started = async || has_manual_job(&world.old, "once");
+    wait::until("the manual run", SOON, has_started).await;
+    agent.kill();
+    world
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_cannot_read_the_other_server_starts_only_manual_runs_of_its_own_term() {
+    let world = world_with_manual_run().await;
+    let [mut old, new] = [&world.old, &world.new].map(|server| client(server.addr().port()));
+    old["password"] = json!({"$file": world.stage.dir().join("missing")});
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("after").start();
+    let has_decided = |status: &AgentStatus| {
+        let mut messages = status.problems.iter().map(|problem| &problem.message);
+        messages.any(|message| message.contains("the manual run once"))
+            || has_manual_job(&world.new, "once")
+    };
+    agent.until("the run to wait", has_decided).await;
+
+    request_run(&world, "again");
+    let has_started = async || has_manual_job(&world.new, "again");
+    wait::until("the next run", SOON, has_started).await;
+    assert!(!has_manual_job(&world.new, "once"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manual_run_that_its_leader_has_not_saved_does_not_repeat_on_the_other_server() {
+    let world = world_with_manual_run().await;
+    let id = manual_id("once");
+    let () = world.old.run(&["DEL", RESULTS, &format!("{QUEUE}{id}")]);
+    let [old, new] =
+        [&world.old, &world.new].map(|server| world.user(server, server.addr().port(), &[]));
+    native_data::start_move(&world.stage, &old, &new);
+    let agent = world.stage.agent("after").start();
+    wait::until("the record of the run", SOON, async || {
+        let record: String = world.new.run(&["HGET", RESULTS, TASK]);
+        record.contains("\"once\"")
+    })
+    .await;
+    assert!(!has_manual_job(&world.new, "once"));
+
+    let events = format!("{QUEUE}events");
+    let () = world
+        .old
+        .run(&["XADD", &events, "*", "event", "completed", "jobId", &id]);
+    let is_done = |status: &AgentStatus| status.all_schedules().any(|one| one.done == 1);
+    agent.until("its result", is_done).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_address_of_the_same_server_holds_no_manual_run_back() {
+    let world = world_with_manual_run().await;
+    request_run(&world, "again");
+    let port = world.old.addr().port();
+    let alias = json!({"host": "localhost", "port": port, "db": 0});
+    native_data::start_move(&world.stage, &alias, &client(port));
+    let _agent = world.stage.agent("after").start();
+    let has_started = async || has_manual_job(&world.old, "again");
+    wait::until("the run", SOON, has_started).await;
+}
