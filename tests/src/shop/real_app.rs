@@ -62,6 +62,11 @@ impl Release {
         self.env("FX_FILE_VERSION", version.to_string())
     }
 
+    /// Lets Vona keep its finished jobs, as `CabloyJS` 4 does. Otherwise it removes them, as a new project does.
+    pub fn keeping_finished_jobs(self) -> Self {
+        self.env("FX_KEEP_JOBS", "1")
+    }
+
     /// Hides the agent from the preload. The framework then writes its own schedules.
     pub fn without_link_to_agent(self) -> Self {
         self.env("CABLOY_STATE_DIR", "/nonexistent")

@@ -24,6 +24,7 @@ mod backlog;
 mod deploys;
 mod guard;
 mod idle;
+mod moves;
 mod native_work;
 mod repairs;
 mod startups;

@@ -44,7 +44,10 @@ async fn the_work_of_an_app_is_seen_healed_and_controlled(framework: Framework) 
     let app = RealApp::new(framework, project).await?;
     app.fail(&["startup.tenant"])?;
     let report = json!({"pattern": "* * * * * *", "removeOnComplete": true});
-    let release = Release::new("1").schedules(&json!({"report": report, "rare": rare}));
+    // Only a failed job that is kept can be listed and retried.
+    let release = Release::new("1")
+        .schedules(&json!({"report": report, "rare": rare}))
+        .keeping_finished_jobs();
     let (shop, _ledger) = &mut start(app, release).await?;
 
     a_failed_startup_keeps_the_pod_unready(shop).await?;

@@ -6,7 +6,9 @@ import type { VonaApplication, VonaConfigOptional } from 'vona';
 export default async function (app: VonaApplication) {
   const config: VonaConfigOptional = {};
   const env = app.meta.env;
-  config.modules = {};
+  // The newest Vona removes each finished job by default. The pinned one keeps them all, as with FX_KEEP_JOBS.
+  const removal = { removeOnComplete: { count: 0 }, removeOnFail: { count: 0 } };
+  config.modules = process.env.FX_KEEP_JOBS ? {} : { 'a-queue': { worker: removal } };
   config.onions = {};
   config.meta = { flavor: env.META_FLAVOR, mode: env.META_MODE };
   config.instance = { instances: { '': {} } };
