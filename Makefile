@@ -27,7 +27,6 @@ unit: ## Runs unit tests and short simulations. Needs no root, no network and no
 # test that cannot run fails.
 test: build-test ## Runs the quick tests, with real Redis and a real API server. Needs neither root nor Go.
 	@$(each-of) test-node test-unit test-integration
-test-rust: test-unit test-integration
 test-unit:
 	CI=true $(unit-tests) $(WITHOUT_TOOLS)
 test-integration:
@@ -87,12 +86,11 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each --lanes $(LANES)
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files upgrades alpha-2 alpha-3 release-0-2 release-0-3 \
-	release-0-4 oldest-kubernetes ipv6 old-redis others election engine any-pod nights releases cut-nodes chaos moves operations \
-	operations-cabloy4 operations-vona operations-generic operations-nodes file-version newest-cabloy4 newest-vona each-world \
-	each-operation model
+NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files oldest-kubernetes ipv6 old-redis others election engine \
+	any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
+	operations-nodes file-version newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
-.PHONY: test-rust test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
+.PHONY: test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
 	e2e-core e2e-apps e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly: ## Runs the variants of the long tests, and new seeds. Takes hours.
 	@echo "nightly: SEED=$(NIGHT)"
@@ -106,13 +104,11 @@ nightly-model:
 nightly-dist: dist
 nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
 	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
-nightly-upgrades: build
-	$(ignored) --profile nightly -E 'test(nightly_) & test(format_1)'
 # Pinned frameworks without our help, further versions of Redis, and the tools of the tests. It takes each nightly test
 # that has no part of its own, so that none is forgotten.
 nightly-others: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - package(cabloy-sim) - test(/alpha_2|format_1|^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
+		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
 # Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move. The caches of a
 # whole Vona app need Redis 6.2.
 ON_OLD_REDIS = test(/the_work_of_an_app.*cabloy4|no_schedule_is_lost_in_rolling_updates::vona|waiting_jobs_of_each_state/)
@@ -120,16 +116,6 @@ nightly-old-redis: build
 	for version in 5.0 6.0; do \
 		CABLOY_REDIS=$$version tests/run.sh --run-ignored all --profile e2e -E '$(ON_OLD_REDIS)' || exit; \
 	done
-WITH_LAST_RELEASE = test(/last_release|^upgrades::/) - test(nightly_)
-nightly-alpha-2: export CABLOY_LAST_RELEASE = 0.1.0-alpha.2
-nightly-alpha-2: build build-release
-	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE) | test(alpha_2)'
-nightly-alpha-3: export CABLOY_LAST_RELEASE = 0.1.0-alpha.3
-nightly-release-0-2: export CABLOY_LAST_RELEASE = 0.2.0
-nightly-release-0-3: export CABLOY_LAST_RELEASE = 0.3.0
-nightly-release-0-4: export CABLOY_LAST_RELEASE = 0.4.0
-nightly-alpha-3 nightly-release-0-2 nightly-release-0-3 nightly-release-0-4: build build-release
-	$(ignored) --profile e2e -E '$(WITH_LAST_RELEASE)'
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
 nightly-ipv6: build
@@ -191,7 +177,7 @@ build: setup ## Builds and downloads what all tests need: programs, Kubernetes, 
 	$(call build-suite,e2e)
 	cargo build --workspace --locked --bins
 
-# The programs of the last release, or of the version in CABLOY_LAST_RELEASE.
+# The programs of the last release.
 build-release:
 	cargo build --workspace --locked --bin cabloy-test-cluster
 	target/debug/cabloy-test-cluster prepare-release
@@ -204,7 +190,7 @@ build-e2e: build build-release build-optimized tests/monitoring/node_modules/.pa
 build-optimized:
 	cargo build --locked --profile optimized --package cabloy-agent
 
-# Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that is newer than release 0.1.0-alpha.2.
+# Rust, its dependencies, Markdown, and the JavaScript, shell, Go and Lua that tests/lint/exempt.txt does not list.
 lint: setup tests/docs/node_modules/.package-lock.json tests/lint/node_modules/.package-lock.json ## Runs formatters, linters and type checks.
 	tests/lint/run.sh
 	cargo fmt --all --check

@@ -7,6 +7,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::CommandTarget;
 use cabloy_crds::agent_status::{AgentStatus, StartupState};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Pod;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 
 use crate::harness::{SOON, Stage, schedule, startup};
+use crate::startup_releases::task_is;
 
 /// Notes its start in the file `starts`, and ends when the file `go` exists.
 const WAITS: &str = "echo $CABLOY_NAME >> starts; until [ -e go ]; do sleep 0.1; done";
@@ -41,8 +43,13 @@ fn state_dir(stage: &Stage, pod: &str) -> PathBuf {
 }
 
 fn start_runner(stage: &Stage, pod: &str) -> Process {
+    start_runner_of(&checkout(), stage, pod)
+}
+
+/// Starts the runner in this source folder.
+fn start_runner_of(source: &Path, stage: &Stage, pod: &str) -> Process {
     let mut node = child_command("node");
-    node.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload/runner/runner.cjs"))
+    node.arg(source.join("preload/runner/runner.cjs"))
         .env("CABLOY_STATE_DIR", state_dir(stage, pod))
         .env("CABLOY_BOOT_DIR", stage.dir().join("boot"))
         .current_dir(stage.dir());
@@ -180,21 +187,33 @@ async fn a_migration_that_times_out_starts_again_only_at_a_request() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn an_agent_of_the_last_release_stays_unready_and_says_why_it_cannot_run_a_command() {
-    let program = require!(Release::last()).agent();
+async fn a_new_agent_waits_for_a_command_that_a_pod_of_the_last_release_runs() {
+    let release = require!(Release::last());
     let stage = Stage::new(1);
     stage.files.edit(|file| {
+        file["schedules"] = json!([]);
         file["startups"] = json!([with_command(startup("migrate"), true)]);
-        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+        file["revisions"] = json!({
+            "old": {"startups": {"migrate": "r1"}},
+            "new": {"startups": {"migrate": "r1"}},
+        });
     });
-    let agent = stage.agent("old").program(&program).revision("new").start();
-    let status = until("its problem", SOON, async || {
-        let status = agent.status_json().await;
-        // Releases before 0.5.0 do not know the target. Later ones say that the pod lacks the command.
-        let reports = json!([status["problems"], status["startups"]]).to_string();
-        let is_named = reports.contains("migrate") && reports.contains("command");
-        is_named.then(|| status.clone()).ok_or(status)
+    let pod = |name| with_commands(&stage, stage.agent(name).revision(name).uid(name));
+    let starts = || fs::read_to_string(stage.dir().join("starts")).unwrap_or_default();
+    let may_boot = |name| state_dir(&stage, name).join("boot").exists();
+
+    let _old = pod("old").program(&release.agent()).start();
+    let _old_runner = start_runner_of(&release.source, &stage, "old");
+    until("the migration", SOON, async || !starts().is_empty()).await;
+    let new = pod("new").start();
+    let _new_runner = start_runner(&stage, "new");
+    task_is(&new, StartupState::Running, "").await;
+    assert!(!may_boot("old") && !may_boot("new"));
+
+    fs::write(stage.dir().join("go"), "").unwrap();
+    until("both apps to boot", SOON, async || {
+        may_boot("old") && may_boot("new")
     })
     .await;
-    assert_eq!(status["ready"], false);
+    assert_eq!(starts(), "startup/migrate\n");
 }

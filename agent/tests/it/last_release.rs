@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::ScheduleStatus;
-use cabloy_testkit::port::free_port;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use serde_json::json;
@@ -48,7 +47,7 @@ async fn old_and_new_agents_take_over_from_each_other() {
     assert_none_lost_or_doubled(&ticks, skipped);
 }
 
-/// New leaders record successes in the states of schedules, and old ones as results. Each must understand the other.
+/// A leader records many successes at once, in the states of the schedules. The next one must find each of them.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
 async fn old_and_new_leaders_that_stop_in_the_middle_of_many_ticks_lose_no_success() {
@@ -111,7 +110,7 @@ async fn old_and_new_leaders_that_stop_in_the_middle_of_many_ticks_lose_no_succe
     assert_eq!(keys.len(), calls.len(), "no run is repeated");
 }
 
-/// Writes an `agent.json` of format 1, with a schedule and a migration for revisions `a` and `b`.
+/// Writes an `agent.json` of format 1, as a backup can have it, with a schedule and a migration for revisions `a` and `b`.
 fn write_format_1(stage: &Stage) {
     let mut task = startup("migrate");
     task.as_object_mut().unwrap().remove("run");
@@ -138,53 +137,11 @@ async fn with_a_file_of_format_1_status_409_means_that_the_run_is_in_progress() 
         "/migrate",
         Answer::Script(vec![Answer::Status(409), Answer::Status(200)]),
     );
-    let agent = stage
-        .agent("a")
-        .revision("b")
-        .control_port(free_port().unwrap())
-        .start();
+    let agent = stage.agent("a").revision("b").start();
     agent.until_ready().await;
     let calls = stage
         .calls()
         .into_iter()
         .filter(|call| call.path == "/migrate");
     assert_eq!(calls.map(|call| call.attempt).collect::<Vec<_>>(), [1, 1]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "nightly"]
-async fn nightly_agents_of_format_1_give_way_to_a_new_one_that_has_a_migration_to_run() {
-    let old = require!(Release::of("0.1.0-alpha.1")).agent();
-    let stage = Stage::new(3);
-    write_format_1(&stage);
-    let agent = |name, revision| {
-        stage
-            .agent(name)
-            .revision(revision)
-            .control_port(free_port().unwrap())
-    };
-    let ticks_of = async |names: &[&str]| {
-        let is_theirs = |call: &&Call| names.contains(&&*call.agent) && call.path == "/a";
-        let enough = |calls: &[Call]| calls.iter().filter(is_theirs).count() >= 20;
-        stage
-            .calls_until(&format!("ticks of {names:?}"), enough)
-            .await;
-    };
-    let _old = ["a", "b"].map(|name| agent(name, "a").program(&old).start());
-    ticks_of(&["a", "b"]).await;
-    let new = [agent("c", "b").start()];
-    ticks_of(&["c"]).await;
-    let skipped = skipped(&new).await;
-    let (migrations, ticks): (Vec<_>, Vec<_>) = stage
-        .calls()
-        .into_iter()
-        .partition(|call| call.path == "/migrate");
-    assert_eq!(migrations.len(), 2, "{migrations:#?}");
-    assert_none_lost_or_doubled(&ticks, skipped);
-    assert!(
-        ticks
-            .iter()
-            .skip_while(|call| call.agent != "c")
-            .all(|call| call.agent == "c")
-    );
 }

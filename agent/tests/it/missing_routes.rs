@@ -1,11 +1,9 @@
 //! Tests of apps whose workloads have different routes.
 
 use cabloy_crds::agent_status::{AgentStatus, StartupState, Verdict};
-use cabloy_testkit::release::Release;
-use cabloy_testkit::{require, wait};
 use serde_json::json;
 
-use crate::harness::{Answer, Call, Pod, RARELY_MS, SOON, Stage, leader, schedule, startup};
+use crate::harness::{Answer, Call, Pod, RARELY_MS, Stage, schedule, startup};
 use crate::startup_releases::task_is;
 
 /// Returns a stage with the workloads web and worker. Their migrations have these revisions.
@@ -147,34 +145,4 @@ async fn a_run_that_no_workload_has_fails_with_their_names() {
         "{result:?}"
     );
     assert_eq!(stage.calls().len(), 2);
-}
-
-/// An agent up to 0.2.0 can only make these runs as the leader, so the worker must give it the lease.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn a_worker_without_routes_leaves_the_runs_to_web_of_the_last_release() {
-    let old = require!(Release::last()).agent();
-    let stage = two_workloads("r1", "r1");
-    stage.answer_of("worker", "/pages", Answer::Status(404));
-    let worker = pod(&stage, "worker").start();
-    worker.until("it leads", leads).await;
-    // Release 0.1.0-alpha.2 refuses `--workload`, and ignores this variable.
-    let web = stage
-        .agent("web")
-        .revision("web")
-        .env("CABLOY_WORKLOAD", "web")
-        .program(&old)
-        .start();
-    web.until_ready().await;
-    stage
-        .files
-        .edit(|file| file["schedules"] = json!([schedule("pages", 300)]));
-
-    let agents = [worker, web];
-    let schedule = wait::until("three runs", SOON, async || {
-        let schedules = leader(&agents).await.status().await.schedules;
-        schedules.into_iter().find(|schedule| schedule.done >= 3)
-    })
-    .await;
-    assert_eq!(schedule.failed, 0);
 }

@@ -246,36 +246,29 @@ async fn each_tick_runs_once_while_all_pods_are_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "nightly"]
-async fn nightly_agents_of_alpha_2_get_no_runs_and_run_all_when_they_lead() {
-    let old = require!(Release::of("0.1.0-alpha.2")).agent();
+#[ignore = "e2e"]
+async fn agents_of_the_last_release_and_new_ones_take_runs_from_each_other() {
+    let old = require!(Release::last()).agent();
     let stage = Stage::new(3);
     stage
         .files
         .edit(|file| file["schedules"] = json!([any_pod("a", PERIOD_MS)]));
+    let ticks_of = async |name: &str| {
+        let has_run = |calls: &[Call]| calls.iter().filter(|call| call.agent == name).count() >= 5;
+        stage
+            .calls_until(&format!("ticks of {name}"), has_run)
+            .await
+    };
     let mut agents = vec![stage.agent("new").start()];
     leader(&agents).await;
     agents.push(stage.agent("old").program(&old).start());
-    agents.push(stage.agent("runner").workload("worker").start());
     agents[1].until_standing().await;
-    let ran = |name: &'static str| {
-        move |calls: &[Call]| calls.iter().filter(|call| call.agent == name).count() >= 5
-    };
-    let calls = stage
-        .calls_until("ticks of the runner", ran("runner"))
-        .await;
-    assert!(calls.iter().all(|call| call.agent != "old"));
+    ticks_of("old").await;
 
-    agents[2].drain();
     agents[0].drain();
-    stage
-        .calls_until("ticks of the old leader", ran("old"))
-        .await;
+    leader(&agents[1..]).await;
     agents.push(stage.agent("next").start());
-    agents[3].until_standing().await;
-    agents[1].drain();
-    let calls = stage
-        .calls_until("ticks of the next leader", ran("next"))
-        .await;
+    let calls = ticks_of("next").await;
+    assert_eq!(leader(&agents).await.name(), "old");
     assert_none_lost_or_doubled(&calls, skipped(&agents).await);
 }

@@ -1,16 +1,16 @@
-//! Inputs at the edges that the manuals of earlier releases allow.
+//! Inputs at the edges of what the last release accepts.
 
 use super::stories::Story;
 use crate::harness::Answer;
 
-/// Permissions in the manual of 0.1.0-alpha.2.
+/// Permissions that users have stored in Redis, from an earlier edition of the manual.
 const FORMER_ACL: &str = "~cabloy:* &cabloy:* -@all +auth +select +ping +info +time +eval \
                           +evalsha +script|load +subscribe +publish +pubsub|numsub +config|get \
                           +get +set +del +pttl +pexpire +hget +hset +hmget +hgetall +hdel";
 
 /// What differs from an app that answers 200, with a near Redis and a plain file.
 pub enum Input {
-    /// Answers to the call, and to polls of `/jobs/7`. The run must succeed.
+    /// Answers to the call, and to polls of `/jobs/7`. The run must succeed, unless `NO_SUCCESS` lists it.
     Answers(Answer, Answer),
     /// The app asks for a delay of these seconds. The retry must wait for them.
     RetryAfter(u64),
@@ -22,7 +22,7 @@ pub enum Input {
     },
     /// URL of a `generic` app, which has no preload.
     AgentUrl(&'static str),
-    /// Permissions of the Redis user of an app of `CabloyJS` 4. They must cause no warning of the agent.
+    /// Permissions of the Redis user of an app of `CabloyJS` 4. They must cause no warning of a duty.
     Acl(&'static str),
     /// Round trip to Redis in milliseconds, and `agent` of the resource.
     Distance(u64, &'static str),

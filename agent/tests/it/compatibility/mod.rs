@@ -13,11 +13,11 @@ use self::inputs::Input;
 use self::stories::Story;
 use self::trial::{Version, works};
 
-/// Inputs for which an earlier release gave a wrong result, with the reason.
-const CORRECTED: [(&str, &str); 3] = [
+/// Inputs whose run must not count as a success, with the reason.
+const NO_SUCCESS: [(&str, &str); 3] = [
     (
         "202, relative Location, poll fails",
-        "the app reports the failure, and 0.1.0-alpha.2 did not ask",
+        "the app reports the failure",
     ),
     ("202, public name in Location, poll fails", "the same"),
     (
@@ -47,15 +47,15 @@ async fn what_worked_with_the_last_release_still_works() {
             old.is_ok(),
             new.is_ok()
         );
-        let is_corrected = CORRECTED.iter().any(|(corrected, _)| *corrected == name);
+        if let Some((_, reason)) = NO_SUCCESS.iter().find(|(listed, _)| *listed == name) {
+            let has_succeeded = old.is_ok() || new.is_ok();
+            return has_succeeded.then(|| format!("{name}: counts as a success, but {reason}"));
+        }
         match (old, new) {
-            (_, Ok(())) if is_corrected => Some(format!("{name}: the wrong result is back")),
-            (Ok(()), Err(why)) if !is_corrected => {
-                Some(format!("{name}: only the last release works: {why}"))
-            }
-            // Each input has worked with some release.
-            (Err(_), Err(why)) if !is_corrected => Some(format!("{name}: neither works: {why}")),
-            _ => None,
+            (Ok(()), Ok(())) => None,
+            (Ok(()), Err(why)) => Some(format!("{name}: only the last release works: {why}")),
+            // Such an input would prove nothing about an upgrade.
+            (Err(why), _) => Some(format!("{name}: the last release does not work: {why}")),
         }
     };
     // The start of a real app blocks this task, which would use up the timeouts of the other inputs.

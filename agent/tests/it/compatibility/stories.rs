@@ -1,4 +1,4 @@
-//! Situations in which an app of 0.1.0-alpha.3 worked. Each plays with the programs of one version.
+//! Situations in which an app of the last release works. Each plays with the programs of one version.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -213,9 +213,6 @@ async fn shared_queues_are_trimmed(version: &Version, stage: &Stage) -> Result<(
 
 async fn pod_works_without_a_startup(version: &Version, stage: &Stage) -> Result<(), String> {
     let app = |port: u16| json!({"framework": "vona", "port": port, "optionalStartups": ["fx-probe:tenant"]});
-    // A release without the field needs no app.
-    let manifest = resource("shop", &stage.redis[0], json!({"app": app(1)})).to_string();
-    plan(version, stage.dir(), &manifest).await?;
     let report = json!({"enable": true, "repeat": {"pattern": "* * * * * *"}});
     let onions = json!({"startup": {"fx-probe:tenant": {"after": true}}, "schedule": {"fx-probe:report": report}});
     let mut project = full_app::Project::new(&json!({"onions": onions}));

@@ -22,14 +22,9 @@ pub struct Version {
 }
 
 impl Version {
-    /// Returns the main script of the preload. Releases up to 0.3.0 have it in the operator's folder.
+    /// Returns the main script of the preload.
     pub fn preload(&self) -> PathBuf {
-        let script = self.source.join("preload/preload.cjs");
-        if script.exists() {
-            script
-        } else {
-            self.source.join("operator/preload/preload.cjs")
-        }
+        self.source.join("preload/preload.cjs")
     }
 }
 
@@ -138,7 +133,13 @@ fn evaluate_input(input: &Input, status: &AgentStatus) -> Option<Result<(), Stri
             let has_tried = status.counted_queues.is_some()
                 || problems().any(|problem| problem.path.as_deref() == Some("queues"));
             (report.done > 0 && has_tried).then_some(())?;
-            problems().all(|problem| problem.reason.severity() == Severity::Hint)
+            // Without INFO, the election cannot notice a failover, and must say so.
+            problems()
+                .filter(|problem| {
+                    problem.reason != ProblemKind::RedisConfiguration
+                        || !problem.message.ends_with("add +info")
+                })
+                .all(|problem| problem.reason.severity() == Severity::Hint)
         }
         // The leader must also renew its lease.
         Input::Distance(..) => (report.done >= 5).then_some(true)?,

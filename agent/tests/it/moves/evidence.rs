@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::{release, require, wait};
+use cabloy_testkit::wait;
 use serde_json::json;
 
 use super::{FRAMEWORKS, World, client, jobs, refused, reported};
@@ -30,13 +30,6 @@ fn delete(server: &Redis, pattern: &str) {
     for key in server.run::<Vec<String>>(&["KEYS", pattern]) {
         let _: i64 = server.run(&["DEL", &key]);
     }
-}
-
-/// Lets the oldest waiting job fail, and returns its ID.
-fn fail_one(server: &Redis) -> String {
-    let id: String = server.run(&["RPOP", &format!("{QUEUE}:wait")]);
-    let _: i64 = server.run(&["ZADD", &format!("{QUEUE}:failed"), "1", &id]);
-    id
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -341,35 +334,4 @@ async fn a_pause_through_an_old_pod_during_the_rollout_follows() {
         })
         .await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "nightly"]
-async fn nightly_a_done_of_alpha_2_is_checked_and_completed() {
-    let old = require!(release::Release::of("0.1.0-alpha.2")).agent();
-    let world = filled(100, Redis::start()).await;
-    let failed = fail_one(&world.old);
-    // The new agent cannot deliver the failed job, so it leaves it in a hash that the old one must not read.
-    let _: i64 = world
-        .new
-        .run(&["SADD", &format!("{QUEUE}:failed"), "wrong type"]);
-    let list = format!("{QUEUE}:wait");
-    let () = world.old.run(&["RENAME", &list, "aside"]);
-    world.edit(false);
-    let agent = world.stage.agent("a").uid("same").start();
-    refused(&agent, "is a set").await;
-    agent.kill();
-    let () = world.old.run(&["RENAME", "aside", &list]);
-    delete(&world.new, "*:failed");
-
-    let agent = world.stage.agent("b").uid("old").program(&old).start();
-    let progress = world.done(&agent).await;
-    assert!(!progress.is_verified(&serde_json::from_value(jobs()).unwrap()));
-    assert_eq!(waiting(&world.new), 99);
-    let progress = world.done(&world.stage.agent("c").uid("new").start()).await;
-    assert_eq!((progress.moved, waiting(&world.new)), (100, 99));
-    let moved: Vec<String> = world
-        .new
-        .run(&["ZRANGE", &format!("{QUEUE}:failed"), "0", "-1"]);
-    assert_eq!(moved, [failed]);
 }
