@@ -1,7 +1,9 @@
-//! The frozen samples and public names of each release, in `tests/releases/<commit>`. `tests/releases/README.md` describes the files.
+//! The frozen samples of each release, and the public names of the last one, in `tests/releases/<commit>`.
+//! `tests/releases/README.md` describes the files.
 
 pub mod hashes;
 mod kubelet;
+mod ledger;
 pub mod names;
 mod operator;
 mod pod;
@@ -17,6 +19,7 @@ use cabloy_testkit::cache::checkout;
 use cabloy_testkit::release::commit_of;
 use serde_json::{Value, json};
 
+pub use self::ledger::StoredLedger;
 pub use self::pod::SamplePod;
 pub use self::record::record;
 use crate::cluster::Cluster;
@@ -65,15 +68,15 @@ impl Sample {
         Ok(serde_json::from_str(&text.replace(NAMESPACE, namespace))?)
     }
 
-    /// Stores the objects again, with their status and the owners of their fields. The schema of the CRD must accept
-    /// anything: see [`open_crd`].
+    /// Stores the objects in a file again, with their status and the owners of their fields. If today's schema refuses
+    /// them, the cluster needs an [`open_crd`].
     ///
     /// # Errors
     /// A file is invalid.
     ///
     /// # Panics
     /// The API server refuses an object.
-    pub async fn restore(&self, cluster: &Cluster, namespace: &str) -> Result<()> {
+    pub async fn restore(&self, file: &str, cluster: &Cluster, namespace: &str) -> Result<()> {
         let kubectl = async |args: &[&str], object: &Value| {
             let args = [
                 args,
@@ -83,15 +86,15 @@ impl Sample {
             let stored = cluster.kubectl_with(&args, &object.to_string()).await;
             serde_json::from_str::<Value>(&stored.success())
         };
-        let objects = self.json("objects.json", namespace)?;
+        let objects = self.json(file, namespace)?;
         let resource = &objects["resource"];
         let mut created = kubectl(&["create"], resource).await?;
         created["status"] = resource["status"].clone();
-        kubectl(&["replace", "--subresource=status"], &created).await?;
+        let apply = ["apply", "--server-side", "--field-manager=cabloy-operator"];
+        kubectl(&[&apply[..], &["--subresource=status"]].concat(), &created).await?;
         let [old, new] = [resource, &created]
             .map(|object| object["metadata"]["uid"].as_str().unwrap_or_default());
         let objects: Value = serde_json::from_str(&objects.to_string().replace(old, new))?;
-        let apply = ["apply", "--server-side", "--field-manager=cabloy-operator"];
         kubectl(
             &apply,
             &json!({"apiVersion": "v1", "kind": "List", "items": objects["configMaps"]}),

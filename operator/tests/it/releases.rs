@@ -1,8 +1,11 @@
-//! The two promises: what was written against a release keeps working, and what it stored opens whole.
+//! What any release has stored opens whole, and what follows the manual of the last one keeps working.
+
+mod outdated_agent;
+mod prefixes;
+mod public_names;
+mod refusals;
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::process::Command;
 
 use cabloy_crds::agent_config::LeaderFile;
 use cabloy_crds::redis_edit::Unverified;
@@ -11,19 +14,31 @@ use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
 use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Agent;
-use cabloy_testkit::process::{program, succeed};
+use cabloy_testkit::process::program;
 use cabloy_testkit::release::{assert_bad_days_open, lost};
 use cabloy_testkit::wait::until;
 use cabloy_testkit::{http, release};
 use cabloy_tests::cluster::{Cluster, Namespace, Shape};
-use cabloy_tests::releases::{Sample, SamplePod, hashes, names, open_crd};
+use cabloy_tests::releases::{Sample, SamplePod, StoredLedger, hashes, open_crd};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::harness::{Operator, SOON, Stage, crd, install, text};
 
-/// The only release that may have retired names, and whose workloads roll.
+/// The release that has stored format 1. Only its workloads roll when the operator opens them.
 const FORMAT_1: &str = "0.1.0-alpha.1";
+
+/// Conditions in the stored status of format 1 that the operator removes. `Stalled` was there although it was False.
+const ONLY_IN_FORMAT_1: [&str; 8] = [
+    "AgentsReachable",
+    "CallsSigned",
+    "CredentialsAvailable",
+    "RedisConfigured",
+    "RedisReachable",
+    "Stalled",
+    "StateKept",
+    "UpdateAvailable",
+];
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
@@ -44,59 +59,14 @@ fn agent_file(config_maps: &Value) -> Value {
         .collect()
 }
 
-/// Retired names that have returned, and are protected again.
-const RESTORED: [&str; 2] = ["column Reason", "column Token"];
-
-/// Returns the page of the manual that lists the retired names.
-fn retired_names_page() -> String {
-    let mut paths = vec![checkout().join("docs")];
-    while let Some(path) = paths.pop() {
-        let entries = fs::read_dir(&path).into_iter().flatten();
-        paths.extend(entries.map(|entry| entry.unwrap().path()));
-        let page = fs::read_to_string(path).unwrap_or_default();
-        if page.lines().any(|line| line.ends_with("# Retired names")) {
-            return page;
-        }
-    }
-    panic!("no page of the manual has the heading \"Retired names\"");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn no_public_name_of_any_release_is_gone() {
-    let cluster = Stage::set("names").await.cluster;
-    let agent = program("cabloy-agent").unwrap();
-    let current = names::of(cluster, &checkout(), agent.parent().unwrap())
-        .await
-        .unwrap();
-    assert_metrics_page(&current);
-    let guide = retired_names_page();
-    for version in release::all() {
-        let read = |file| fs::read_to_string(Sample::of(version).path(file));
-        let all = read("names.txt").unwrap();
-        let retired = read("retired.txt").unwrap_or_default();
-        assert!(
-            version == FORMAT_1 || retired.is_empty(),
-            "{version} may retire nothing"
-        );
-        let retired: BTreeSet<_> = retired
-            .lines()
-            .map(|line| line.split_once(": ").expect("a reason").0)
-            .filter(|name| !RESTORED.contains(name))
-            .collect();
-        let mut missing = names::missing(&all, &current);
-        for name in &retired {
-            assert!(missing.contains(name), "{name} is retired without need");
-            missing.retain(|other| other != name && !other.starts_with(&format!("{name}.")));
-        }
-        assert!(missing.is_empty(), "gone since {version}: {missing:#?}");
-        for name in retired {
-            let word = name.rsplit([' ', '.']).next().unwrap();
-            assert!(
-                guide.contains(&format!("{word}`")),
-                "the upgrade guide lacks {name}"
-            );
-        }
-    }
+/// Restores the objects in a file of a sample, makes their pods ready, and only then starts this operator on them.
+async fn restored_stage(sample: &Sample, file: &str) -> Stage {
+    let cluster = Stage::set("crd").await.cluster;
+    let namespace = cluster.namespace("restored").await;
+    sample.restore(file, cluster, &namespace).await.unwrap();
+    crate::harness::make_ready(cluster, &namespace).await;
+    let operator = Operator::start(cluster, &namespace, "1.0.0").await;
+    Stage::new(cluster, namespace, operator).await
 }
 
 #[tokio::test]
@@ -165,7 +135,7 @@ fn examples(sample: &Sample) -> Value {
 }
 
 #[test]
-fn examples_and_reports_of_each_release_are_understood() {
+fn the_examples_of_each_release_are_understood() {
     for version in release::all() {
         let sample = Sample::of(version);
         let examples = examples(&sample);
@@ -195,11 +165,16 @@ fn examples_and_reports_of_each_release_are_understood() {
                 validated.warnings
             );
         }
-        let report = sample.json("status.json", "home").unwrap();
-        let read = json!(AgentStatus::deserialize(&report).unwrap());
-        for part in ["election", "schedules", "startups", "problems"] {
-            assert_eq!(lost(part, &report[part], &read[part]), [""; 0], "{version}");
-        }
+    }
+}
+
+#[test]
+fn the_report_of_an_agent_of_the_last_release_is_understood() {
+    let sample = Sample::of(release::last());
+    let report = sample.json("status.json", "home").unwrap();
+    let read = json!(AgentStatus::deserialize(&report).unwrap());
+    for part in ["election", "schedules", "startups", "problems"] {
+        assert_eq!(lost(part, &report[part], &read[part]), [""; 0]);
     }
 }
 
@@ -219,23 +194,21 @@ fn current_revision(config_maps: &Value) -> String {
 
 /// Runs this agent on the files and on the ledger of a release. Its history continues, and nothing repeats.
 async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
-    let before = sample.json("status.json", namespace).unwrap();
+    let before = StoredLedger(sample.json("ledger.json", namespace).unwrap());
     let pod = SamplePod::new().unwrap();
-    pod.store_ledger(sample.json("ledger.json", namespace).unwrap())
-        .unwrap();
+    pod.store_ledger(before.0.clone()).unwrap();
     pod.mount(config_maps).unwrap();
     let program = program("cabloy-agent").unwrap();
+    let state_dir = tempfile::tempdir().unwrap();
     let agent = pod
         .agent(&program, "new", &current_revision(config_maps))
+        .state_dir(state_dir.path())
         .start();
-    let done = |status: &Value| {
-        named(&status["schedules"], "tick")["done"]
-            .as_u64()
-            .unwrap_or_default()
-    };
+    let done_before = before.schedule("tick").unwrap()["done"].as_u64().unwrap();
     let now = until("further ticks", SOON, async || {
         let now = agent.status_json().await;
-        let has_ticked = pod.calls("/tick") >= 3 && done(&now) >= done(&before) + 3;
+        let done = named(&now["schedules"], "tick")["done"].as_u64();
+        let has_ticked = pod.calls("/tick") >= 3 && done >= Some(done_before + 3);
         has_ticked
             .then_some(now.clone())
             .ok_or_else(|| format!("{now:#}{}", agent.process.log_tail(10)))
@@ -245,7 +218,7 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
         assert_eq!(pod.calls(path), 0, "{path} ran again");
     }
     assert_eq!(pod.calls("/warm"), 1);
-    assert!(now["election"]["token"].as_u64() > before["election"]["token"].as_u64());
+    assert!(now["election"]["token"].as_u64() > Some(before.token().unwrap()));
     assert!(
         !now["problems"].to_string().contains("StateLost"),
         "{now:#}"
@@ -255,15 +228,14 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
         ("report", &["done", "results"]),
         ("fails", &["failed", "results"]),
     ] {
-        let [before, now] = [&before, &now].map(|status| named(&status["schedules"], name));
+        let before = before.schedule(name).unwrap();
+        let now = named(&now["schedules"], name);
         for field in fields {
             assert!(!before[field].is_null(), "{name}.{field}");
             assert_eq!(lost(field, &before[field], &now[field]), [""; 0], "{name}");
         }
     }
-    let port = pod.control_port.to_string();
-    let drain = move || succeed(Command::new(program).args(["drain", "--control-port", &port]));
-    tokio::task::spawn_blocking(drain).await.unwrap().unwrap();
+    agent.drain();
     assert_eq!(agent.status_json().await["election"]["leading"], false);
 }
 
@@ -303,7 +275,7 @@ fn start_agent(pod: &SamplePod, sample: &Sample, config_maps: &Value) -> Agent {
 #[tokio::test]
 async fn a_dismissal_and_the_second_round_of_a_migration_stay_as_released() {
     for sample in samples_since("0.3.0") {
-        let before = sample.json("status.json", "home").unwrap();
+        let released = StoredLedger(sample.json("ledger.json", "home").unwrap());
         let maps = sample.json("objects.json", "home").unwrap()["configMaps"].to_string();
         // Without the operator's memory and its request, only the ledger knows them.
         let maps = maps
@@ -315,20 +287,18 @@ async fn a_dismissal_and_the_second_round_of_a_migration_stay_as_released() {
             |status: &AgentStatus| !status.schedules.is_empty() && pod.calls("/tick") > 0;
         let now = json!(agent.until("it runs schedules", is_working).await);
 
-        let [before_fails, now_fails] =
-            [&before, &now].map(|status| named(&status["schedules"], "fails"));
-        assert!(before_fails["dismissed"].is_string());
-        for field in ["dismissed", "undone"] {
-            assert_eq!(now_fails[field], before_fails[field], "{field}");
-        }
+        let before = released.schedule("fails").unwrap();
+        let now = named(&now["schedules"], "fails");
+        assert!(before["dismissed"].is_string());
+        assert_eq!(now["dismissed"], before["dismissed"]);
+        assert_eq!(now["undone"], Value::Null, "the failed tick is back");
         assert_eq!(pod.calls("/migrate"), 0);
         let round = |ledger: &Value| {
             let ledger = ledger.to_string().replace('\\', "");
             let (_, rest) = ledger.split_once(r#""round":{"#).expect("a second round");
             rest.split_once('}').unwrap().0.to_owned()
         };
-        let released = sample.json("ledger.json", "home").unwrap();
-        assert_eq!(round(&pod.ledger()), round(&released));
+        assert_eq!(round(&pod.ledger()), round(&released.0));
     }
 }
 
@@ -458,7 +428,7 @@ async fn a_return_to_a_server_that_a_release_has_left_deletes_its_outdated_keys(
 
 #[tokio::test]
 async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
-    let sample = Sample::of(release::all().last().unwrap());
+    let sample = Sample::of(release::last());
     let pod = SamplePod::new().unwrap();
     let mut ledger = sample.json("ledger.json", "home").unwrap();
     ledger
@@ -605,14 +575,15 @@ async fn objects_open(cluster: &'static Cluster, version: &str, namespace: Names
             .map(|condition| text(&condition["type"]))
             .collect::<BTreeSet<_>>()
     };
-    let mut before = types(&old["resource"]);
-    let now = types(&resource);
-    // The sample was recorded during a rollout. Format 2 has this condition only then.
-    before.retain(|type_| version == FORMAT_1 || type_ != "Reconciling");
-    assert!(
-        now == before || version == FORMAT_1 && now.is_superset(&before),
-        "{before:?} {now:?}"
-    );
+    let mut expected = types(&old["resource"]);
+    if version == FORMAT_1 {
+        expected.retain(|type_| !ONLY_IN_FORMAT_1.contains(&type_.as_str()));
+        expected.extend(["DataMoved", "RedisHealthy"].map(str::to_owned));
+    } else {
+        // Some samples were recorded during a rollout. The condition exists only then.
+        expected.remove("Reconciling");
+    }
+    assert_eq!(types(&resource), expected, "{version}");
     let conditions = items(&resource["status"]["conditions"]);
     let without_agents: Vec<_> = conditions
         .filter(|entry| entry["status"] == "True")
@@ -649,7 +620,7 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
     for version in release::all().chain([FORMAT_1]) {
         let namespace = cluster.namespace("release").await;
         Sample::of(version)
-            .restore(cluster, &namespace)
+            .restore("objects.json", cluster, &namespace)
             .await
             .unwrap();
         stored.push((version, namespace));
@@ -666,6 +637,7 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
     let _ = cluster.kubectl(&delete).await.success();
     install(cluster, &crd()).await;
 
+    values_work(cluster, &Sample::of(release::last())).await;
     for (version, namespace) in stored {
         let sample = Sample::of(version);
         for example in items(&examples(&sample)) {
@@ -677,7 +649,6 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
                 .await
                 .success();
         }
-        values_work(cluster, &sample).await;
         objects_open(cluster, version, namespace).await;
     }
     // This resource was deleted before the upgrade, and still waits for its finalizer.
@@ -736,17 +707,4 @@ async fn the_operator_reports_files_of_a_newer_format_and_changes_nothing() {
         .await;
     assert!(message.contains("in format 3"), "{message}");
     assert_eq!(stage.config_maps().await, before);
-}
-
-fn assert_metrics_page(current: &names::Names) {
-    let file = checkout().join("docs/reference/metrics.md");
-    let written = fs::read_to_string(&file).unwrap();
-    let page = written.split_once("## Agent").unwrap().0.to_owned() + &names::metrics_page(current);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        return fs::write(file, page).unwrap();
-    }
-    assert_eq!(
-        written, page,
-        "run UPDATE_GOLDEN=1 tests/run.sh no_public_name"
-    );
 }

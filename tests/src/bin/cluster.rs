@@ -54,7 +54,7 @@ enum Task {
         #[arg(long, value_enum, default_value = "e2e")]
         suite: Suite,
     },
-    /// Build the programs of the last release, or of the version in `CABLOY_LAST_RELEASE`, for the long tests.
+    /// Build the programs of the last release for the long tests.
     PrepareRelease,
     /// Record the samples and the public names of a release in tests/releases/<commit>. Its version must be new.
     RecordRelease { commit: String },

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
 use cabloy_testkit::pod::Agent;
-use cabloy_testkit::port::{PodAddress, free_port};
+use cabloy_testkit::port::PodAddress;
 use cabloy_testkit::wait::try_until;
 use serde_json::{Value, json};
 
@@ -104,10 +104,7 @@ impl<'a> LocalKubelet<'a> {
     async fn start(&mut self, name: &str, hash: &str) -> Result<()> {
         let address = PodAddress::reserve()?;
         let settings = self.sample_pod.agent(&self.program, name, hash);
-        let agent = settings
-            .env("CABLOY_CONTROL_PORT", free_port()?.to_string())
-            .listen(address.agent)
-            .try_start()?;
+        let agent = settings.listen(address.agent).try_start()?;
         set_status(self.operator, name, &address.running_status()).await?;
         let pod = RunningPod {
             agent,

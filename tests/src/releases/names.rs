@@ -21,18 +21,6 @@ pub use self::metrics_page::metrics_page;
 /// Names, such as `flag cabloy-agent run --listen`.
 pub type Names = BTreeSet<String>;
 
-/// Beginnings of lines that were recorded from Rust types, each with the place of that name in the real JSON.
-const FORMER_LINES: [(&str, &str); 4] = [
-    ("cli-doctor .checks =", "cli-doctor .groups.checks.result ="),
-    ("cli-doctor .checks", "cli-doctor .groups.checks"),
-    ("cli-doctor .title", "cli-doctor .groups.title"),
-    // Two types had the same name. Only the agent has ever printed this field.
-    (
-        "cli-status .startups.deadline",
-        "agent-status .startups.deadline",
-    ),
-];
-
 /// Runs the programs of a version, and returns its names. The cluster must have the CRD of that version.
 ///
 /// # Errors
@@ -54,13 +42,9 @@ fn input(file: &str) -> std::io::Result<String> {
 /// Returns the lines of a release's `names.txt` that are not present.
 #[must_use]
 pub fn missing<'a>(release: &'a str, present: &Names) -> BTreeSet<&'a str> {
+    // A required field may become optional.
     let is_present = |name: &str| {
-        let moved = FORMER_LINES
-            .iter()
-            .find_map(|(former, real)| Some(format!("{real}{}", name.strip_prefix(former)?)));
-        // A required field may become optional.
-        present.contains(moved.as_deref().unwrap_or(name))
-            || present.contains(name.trim_end_matches(" (required)"))
+        present.contains(name) || present.contains(name.trim_end_matches(" (required)"))
     };
     release
         .lines()

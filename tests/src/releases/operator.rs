@@ -1,4 +1,4 @@
-//! A real operator of any release on this machine, which watches one namespace.
+//! A real operator on this machine, which watches one namespace.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The pod of a sample: a real agent of any release, with a Redis server and an app that answers every call.
+//! The pod of a sample: a real agent, with a Redis server and an app that answers every call.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,7 +6,6 @@ use std::path::Path;
 
 use anyhow::Result;
 use cabloy_testkit::pod::{Answer, Apps, Files, Pod};
-use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::Redis;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -29,8 +28,6 @@ pub struct SamplePod {
     pub redis: Redis,
     /// The app. It answers `/fails` with 500, `/gone` with 410, `/hangs` never, and all else with success.
     pub app: Apps,
-    /// Value of `CABLOY_CONTROL_PORT`.
-    pub control_port: u16,
     pub(super) app_port: u16,
     folder: TempDir,
 }
@@ -39,7 +36,7 @@ impl SamplePod {
     /// Starts Redis and the app.
     ///
     /// # Errors
-    /// There is no free port or no temporary folder.
+    /// There is no temporary folder.
     pub fn new() -> Result<Self> {
         let success = json!({"code": 0});
         let app = Apps::answering(Answer::Body(success.clone()));
@@ -49,7 +46,6 @@ impl SamplePod {
         app.answer("?/hangs", Answer::Hang);
         Ok(Self {
             redis: Redis::start(),
-            control_port: free_port()?,
             app_port: app.start("sample", 0),
             app,
             folder: TempDir::with_prefix("cabloy-pod-")?,
@@ -94,13 +90,12 @@ impl SamplePod {
         }
     }
 
-    /// Describes the pod with this name, of the revision with this hash. Released variables set what they can.
+    /// Describes the pod with this name, of the revision with this hash.
     pub fn agent(&self, program: &Path, name: &str, hash: &str) -> Pod {
         let folder = self.folder.path();
         let pod = Pod::new(name, program, folder)
             .config(&folder.join("config"))
             .revision(hash)
-            .env("CABLOY_CONTROL_PORT", self.control_port.to_string())
             .env("CABLOY_POD_UID", name)
             .env("CABLOY_WORKLOAD", "shop-web")
             .env("CABLOY_NOTIFY_DIR", folder);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Result, ensure};
 use cabloy_testkit::release::{self, Entry, Release};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -11,24 +11,23 @@ use serde_json::{Value, json};
 use super::{NAMESPACE, Sample, hashes, names, scenario};
 use crate::cluster::{Cluster, Shape};
 
-/// Records the samples and names of a release, and adds it to the index. It starts with the inputs of the last release,
-/// unless it has its own.
+/// Files that only the last release has. They describe its programs, and nothing that it has stored.
+const ONLY_IN_LAST: [&str; 4] = ["names.txt", "retired.txt", "status.json", "values.json"];
+
+/// Records the samples and names of a release, and makes it the last one. It starts with the inputs of the release
+/// before, unless it has its own.
 ///
 /// # Errors
-/// The release is recorded already, its version is used, or its programs do not reach the expected state.
+/// Its version is recorded already, or its programs do not reach the expected state.
 ///
 /// # Panics
 /// The API server refuses an object.
 pub async fn record(name: &str) -> Result<()> {
     let entry = release::describe(name)?;
-    check_version(&entry)?;
+    check_version(&entry.version)?;
     let sample = Sample::of(&entry.commit);
-    ensure!(
-        !sample.path("names.txt").exists(),
-        "{name} is recorded already, and samples never change"
-    );
     let release = Release::of(name)?;
-    let last = Sample::of(release::all().last().context("the index is empty")?);
+    let last = Sample::of(release::last());
     fs::create_dir_all(&sample.folder)?;
     for input in [
         scenario::INPUT,
@@ -71,31 +70,25 @@ pub async fn record(name: &str) -> Result<()> {
             .flat_map(|name| [name, "\n"])
             .collect::<String>(),
     )?;
-    let Entry {
-        version,
-        commit,
-        tag,
-    } = entry;
+    for file in ONLY_IN_LAST.map(|file| last.path(file)) {
+        if file.exists() {
+            fs::remove_file(file)?;
+        }
+    }
+    let Entry { version, commit } = entry;
     add_line(&sample.path("../index.txt"), &commit)?;
     add_line(
         &sample.path("../README.md"),
-        &format!("| {version} | `{commit}` | `{tag}` |"),
+        &format!("| {version} | `{commit}` |"),
     )
 }
 
-/// Refuses a number that another release has. Nodes would keep the images of that release.
-fn check_version(new: &Entry) -> Result<()> {
-    if let Some(old) = release::entries()
-        .iter()
-        .filter(|old| old.commit != new.commit)
-        .rfind(|old| [&old.version, &old.tag].contains(&&new.version))
-    {
-        bail!(
-            "release {} has used the number {}: raise the version in Cargo.toml, and commit it",
-            old.version,
-            new.version
-        );
-    }
+/// Refuses a number that a release has. Its samples never change, and nodes would keep its images.
+fn check_version(version: &str) -> Result<()> {
+    ensure!(
+        release::all().all(|used| used != version),
+        "release {version} is recorded already: raise the version in Cargo.toml, and commit it"
+    );
     Ok(())
 }
 
@@ -137,17 +130,10 @@ mod tests {
 
     #[test]
     fn a_used_number_is_refused() {
-        let check = |version: &str| {
-            check_version(&Entry {
-                version: version.to_owned(),
-                commit: "1234567".to_owned(),
-                tag: version.to_owned(),
-            })
-        };
-        for used in release::all().chain(["0.1.0"]) {
-            let refusal = check(used).unwrap_err().to_string();
+        for used in release::all() {
+            let refusal = check_version(used).unwrap_err().to_string();
             assert!(refusal.contains("raise the version"), "{refusal}");
         }
-        check("999.0.0").unwrap();
+        check_version("999.0.0").unwrap();
     }
 }

@@ -1,4 +1,5 @@
-//! Earlier releases. Pods keep their agent until they are restarted, so old programs run beside new ones.
+//! Lists the releases, and builds the last one. Pods keep their agent until they are restarted, so its programs run
+//! beside new ones.
 
 mod samples;
 
@@ -13,21 +14,16 @@ pub use self::samples::{assert_bad_days_open, lost};
 use crate::cache::{checkout, made_once, progress};
 use crate::skip::Unavailable;
 
-/// Variable with another version, tag or commit that counts as the last release.
-const VARIABLE: &str = "CABLOY_LAST_RELEASE";
-
 /// Variable with the folder in which Cargo keeps compiled crates.
 const BUILD_DIR: &str = "CARGO_BUILD_BUILD_DIR";
 
 /// Row of the table in `tests/releases/README.md`.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Name of the release, such as `0.1.0-alpha.2`.
+    /// Version that the programs print, and tag of the images.
     pub version: String,
     /// Abbreviated commit, which names the folder of the samples.
     pub commit: String,
-    /// Version that the programs print, and tag of the images.
-    pub tag: String,
 }
 
 /// Returns all releases, oldest first.
@@ -54,18 +50,20 @@ fn entry(row: &str) -> Option<Entry> {
         .split_terminator('|')
         .map(|cell| cell.trim_matches([' ', '`']).to_owned())
         .collect();
-    let [version, commit, tag] = cells.try_into().ok()?;
+    let [version, commit] = cells.try_into().ok()?;
     let is_version = version.starts_with(|first: char| first.is_ascii_digit());
-    is_version.then_some(Entry {
-        version,
-        commit,
-        tag,
-    })
+    is_version.then_some(Entry { version, commit })
 }
 
 /// Returns the versions of all releases, oldest first.
 pub fn all() -> impl Iterator<Item = &'static str> {
     entries().iter().map(|entry| entry.version.as_str())
+}
+
+/// Returns the version of the last release.
+#[must_use]
+pub fn last() -> &'static str {
+    all().last().unwrap_or_default()
 }
 
 /// Returns the commit of a version. Any other name stays as it is.
@@ -100,20 +98,14 @@ pub fn describe(name: &str) -> Result<Entry, Unavailable> {
         .ok_or_else(lacks)?
         .trim_matches('"')
         .to_owned();
-    Ok(Entry {
-        tag: version.clone(),
-        version,
-        commit,
-    })
+    Ok(Entry { version, commit })
 }
 
 /// Source code and programs of a release.
 #[derive(Clone, Debug)]
 pub struct Release {
-    /// Name of the release, such as `0.1.0-alpha.2`.
-    pub version: String,
     /// Version that the programs print, and tag of the images.
-    pub tag: String,
+    pub version: String,
     /// Abbreviated commit.
     pub commit: String,
     /// Folder of the source code.
@@ -126,8 +118,7 @@ impl Release {
     /// # Errors
     /// See [`Self::of`].
     pub fn last() -> Result<Self, Unavailable> {
-        let last = || all().last().unwrap_or_default().to_owned();
-        Self::of(&std::env::var(VARIABLE).unwrap_or_else(|_| last()))
+        Self::of(last())
     }
 
     /// Returns the release of a version, tag or commit. The first call builds it, which takes a minute.
@@ -138,18 +129,13 @@ impl Release {
     /// # Panics
     /// The release does not build.
     pub fn of(name: &str) -> Result<Self, Unavailable> {
-        let Entry {
-            version,
-            commit,
-            tag,
-        } = describe(name)?;
+        let Entry { version, commit } = describe(name)?;
         let source = made_once(&format!("release-{commit}"), |folder| {
             build(&commit, folder)
         })
         .unwrap_or_else(|error| panic!("{name} does not build: {error:#}"));
         Ok(Self {
             version,
-            tag,
             commit,
             source,
         })
@@ -186,8 +172,11 @@ fn build(commit: &str, folder: &Path) -> anyhow::Result<()> {
     let mut cargo = Command::new("cargo");
     cargo.current_dir(folder);
     cargo.args(["build", "--locked", "--workspace", "--target-dir=target"]);
-    cargo.args(["--bin=cabloy-agent", "--bin=cabloy-operator"]);
-    cargo.args(folder.join("cli").exists().then_some("--bin=cabloy"));
+    cargo.args([
+        "--bin=cabloy-agent",
+        "--bin=cabloy-operator",
+        "--bin=cabloy",
+    ]);
     // The checkout has compiled most dependencies already.
     if std::env::var_os(BUILD_DIR).is_none() {
         cargo.env(BUILD_DIR, checkout().join("target"));

@@ -1,18 +1,16 @@
-//! Upgrades a running app from an earlier release by the guide, while a schedule counts each second.
+//! Upgrades a running app from the last release by the guide, and goes back, while a schedule counts each second.
 
 mod guide;
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 
-use cabloy_crds::object_names::REMOVE;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
 use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};
 use cabloy_tests::{images::VERSION, require_node};
 use futures::FutureExt as _;
-use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
@@ -28,7 +26,7 @@ async fn install_with_helm(user: &User<'_>, release: &Release) {
     user.shell(&format!(
         "helm upgrade cabloy ./old --namespace cabloy-system --wait --timeout=2m --reset-values \
          --set podLabels.team=shop,agent.image.tag={}",
-        release.tag
+        release.version
     ))
     .await;
 }
@@ -91,22 +89,24 @@ async fn runs_with(stage: &Testbed, version: &str) {
     more_ticks(stage, "/tick", 3).await;
 }
 
-/// Asks for what no earlier agent can do, and follows the advice of the warning.
-async fn update_agents_that_ignore_a_request(stage: &Testbed, user: &User<'_>) {
-    stage.edit(&json!({"queues": {"prefix": "bull"}})).await;
-    let request = format!("{REMOVE}=mail/match=ink/{}", Timestamp::now());
-    stage
-        .kubectl(&["annotate", "cabloycluster/shop", &request])
-        .await;
-    let warning = stage
-        .condition("AgentsHealthy", "False", "OutdatedLeader", POD)
-        .await;
-    assert!(warning.contains("kubectl rollout restart"), "{warning}");
-
-    user.follow(VERSION, &[UPDATE_AGENTS]).await;
-    runs_with(stage, VERSION).await;
-    stage.condition("AgentsHealthy", "True", "", POD).await;
-    stage.edit(&json!({"queues": null})).await;
+/// Returns all that a restart of the app would change. The template changes first, before any pod ends.
+async fn app_state(stage: &Testbed) -> (String, BTreeSet<(String, String, i32)>) {
+    let get = [
+        "get",
+        "deployment/shop-web",
+        "--output=jsonpath={.spec.template}",
+    ];
+    let mut restart_counts = BTreeSet::new();
+    for pod in stage.pods().await {
+        let status = pod.status.as_ref().unwrap();
+        let containers = [&status.init_container_statuses, &status.container_statuses];
+        for container in containers.into_iter().flatten().flatten() {
+            let name = container.name.clone();
+            restart_counts.insert((pod.name_any(), name, container.restart_count));
+        }
+    }
+    assert!(!restart_counts.is_empty());
+    (stage.kubectl(&get).await, restart_counts)
 }
 
 async fn migrated_versions(stage: &Testbed) -> Vec<String> {
@@ -132,7 +132,8 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
                 .await;
             stage.condition("Ready", "True", "", OPERATOR).await;
             more_ticks(stage, "/tick", 3).await;
-            assert_eq!(pods(stage).await, before);
+            stage.condition("AgentsHealthy", "True", "", OPERATOR).await;
+            assert_eq!(app_state(stage).await, before);
         };
         let user = User::of(stage, &release).await;
         install_with_helm(&user, &release).await;
@@ -140,9 +141,9 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
         let spec = json!({"schedules": ticking(), "startups": migration("/migrate")});
         stage.apply(&shop_manifest(&spec)).await;
         stage.condition("Ready", "True", "", POD).await;
-        runs_with(stage, &release.tag).await;
+        runs_with(stage, &release.version).await;
 
-        let before = pods(stage).await;
+        let before = app_state(stage).await;
         user.follow(&release.version, &[BUILD, "With Helm"]).await;
         restarts_no_pod(before).await;
         let values = user
@@ -150,20 +151,21 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
             .await;
         assert!(values.contains("team: shop"), "{values}");
         stage.app(2, "2").await;
-        runs_with(stage, &release.tag).await;
-        update_agents_that_ignore_a_request(stage, &user).await;
+        runs_with(stage, &release.version).await;
+        user.follow(VERSION, &[UPDATE_AGENTS]).await;
+        runs_with(stage, VERSION).await;
         stage
             .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
             .await;
 
-        let before = pods(stage).await;
+        let before = app_state(stage).await;
         user.follow(VERSION, &["Go back"]).await;
         restarts_no_pod(before).await;
         stage.app(2, "1").await;
         user.follow(&release.version, &[UPDATE_AGENTS]).await;
-        runs_with(stage, &release.tag).await;
+        runs_with(stage, &release.version).await;
 
-        let before = pods(stage).await;
+        let before = app_state(stage).await;
         with_install_yaml(&user, async || {
             stage
                 .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
@@ -177,58 +179,6 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
         .await;
         assert_eq!(migrated_versions(stage).await, ["1", "2"]);
         assert_each_second_once(stage, "/tick").await;
-    };
-    stage.without_operator(test).await;
-}
-
-#[tokio::test]
-#[ignore = "nightly"]
-async fn nightly_an_upgrade_from_format_1_rolls_once_and_repeats_nothing() {
-    let cluster = require_node!();
-    let release = require!(Release::of("0.1.0-alpha.1"));
-    let mut stage = Testbed::new(cluster, "format-1", &SERVERS).await;
-    let test = async |stage: &Testbed| {
-        let user = User::of(stage, &release).await;
-        install_with_helm(&user, &release).await;
-        stage.app(2, "1").await;
-        let mut startups = migration("/migrate");
-        startups[0]["scope"] = json!("Cluster");
-        let app = json!({"name": "shop", "generation": "generic", "healthPath": "/healthz"});
-        stage
-            .apply(&shop_manifest(
-                &json!({"app": app, "schedules": ticking(), "startups": startups}),
-            ))
-            .await;
-        stage.condition("Ready", "True", "", POD).await;
-        runs_with(stage, &release.tag).await;
-
-        let revisions = async || {
-            let list = [
-                "get",
-                "replicasets",
-                "--selector=app=shop-web",
-                "--output=name",
-            ];
-            stage.kubectl(&list).await.lines().count()
-        };
-        let before = revisions().await;
-        user.follow(&release.version, &[BUILD, "With Helm"]).await;
-        runs_with(stage, VERSION).await;
-        for condition in [
-            "Ready",
-            "AgentsReachable",
-            "RedisReachable",
-            "StateKept",
-            "CallsSigned",
-        ] {
-            stage.condition(condition, "True", "", OPERATOR).await;
-        }
-        assert_eq!(revisions().await, before + 1);
-        assert_eq!(migrated_versions(stage).await, ["1"]);
-        assert_each_second_once(stage, "/tick").await;
-        stage
-            .kubectl(&["delete", "cabloycluster", "shop", "--timeout=30s"])
-            .await;
     };
     stage.without_operator(test).await;
 }

@@ -54,7 +54,7 @@
 /api/v1/namespaces/silent/pods: *pods
 
 /api/v1/namespaces/shop/pods/c:7070/proxy/status: &follower
-  version: 0.1.0
+  version: 1.0.0
   cluster: shop/shop
   pod: c
   ready: true
@@ -68,7 +68,7 @@
   pod: a
   app: {healthy: false, failure: BadAnswer}
   problems: [&problem {reason: Unreachable, message: text, path: a}]
-  moreProblems: [{reason: RoleUnreachable, message: "text. Write redis: {}", path: a}]
+  moreProblems: [{reason: RoleUnreachable, message: "text. Write redis: {}", path: a}, {<<: *problem, reason: RedisTestFailed}]
   features: [history, queues]
   receivers: [{name: a, type: Webhook, deliveredAt: *past, error: text}]
   election:

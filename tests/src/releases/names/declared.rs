@@ -1,4 +1,4 @@
-//! Names that a program or a schema lists on request: fields, values, flags, make targets and the client's exports.
+//! Names that a program or a schema lists on request: fields, values, flags and the client's exports.
 
 use std::fs;
 use std::path::Path;
@@ -33,7 +33,6 @@ pub(super) fn names(source: &Path, programs: &Path) -> Result<Names> {
     for program in ["cabloy-agent", "cabloy-operator", "cabloy"] {
         help(&programs.join(program), &[], &mut names)?;
     }
-    names.extend(make_targets(source)?);
     names.extend(client(source)?);
     Ok(names)
 }
@@ -95,26 +94,6 @@ fn help(program: &Path, command: &[&str], names: &mut Names) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// Returns the targets in the database of make that do something. A name that only `.PHONY` lists does nothing.
-fn make_targets(source: &Path) -> Result<Names> {
-    let mut make = Command::new("make");
-    make.args([
-        "--print-data-base",
-        "--question",
-        "--no-builtin-rules",
-        "Makefile",
-    ]);
-    make.current_dir(source)
-        .env("LC_ALL", "C")
-        .env_remove("MAKEFLAGS");
-    let database = String::from_utf8(make.output().context("make")?.stdout)?;
-    let rule = Regex::new(r"(?m)^([a-z0-9-]+):(?: \S| *\n(?:#.*\n)*\t)")?;
-    let rules = rule.captures_iter(&database);
-    Ok(rules
-        .map(|rule| format!("make-target {}", &rule[1]))
-        .collect())
 }
 
 fn client(source: &Path) -> Result<Names> {

@@ -16,7 +16,6 @@ use crate::releases::{SamplePod, TIMEOUT, items, text};
 const SIGNING_KEY: &str = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 
 const ROUTES: &[&str] = &[
-    "/drain",
     "/healthz",
     "/history/{*name}",
     "/leader",
@@ -68,7 +67,6 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
     names.extend(await_names(DUTIES, async || of_agent(address).await).await?);
     for (program, address) in [
         ("cabloy-agent", address),
-        ("cabloy-agent", (address.ip(), pod.control_port).into()),
         ("cabloy-operator", operator.address),
     ] {
         names.extend(routes::names(program, address, "", ROUTES).await?);
@@ -86,9 +84,10 @@ pub(super) async fn names(cluster: &Cluster, programs: &Path) -> Result<Names> {
     names.extend(await_names(&["header only-if-known"], async || of_requests(&pod)).await?);
 
     names.extend(
-        await_names(&["condition Stalled"], async || {
-            Ok(of_objects(&operator).await)
-        })
+        await_names(
+            &["condition Reconciling", "condition Stalled"],
+            async || Ok(of_objects(&operator).await),
+        )
         .await?,
     );
     let unreadable = r#"--patch={"data": {"agent.json": "?"}}"#;

@@ -30,11 +30,12 @@ spec:
   startups:
     - {name: migrate, gate: None, retry: {limit: 0}, target: {http: {path: /fails}}}
 ---
-# A resource with a former field name has the conditions Reconciling and Stalled in each state.
+# It has the condition Stalled, because its cron expression is invalid.
 apiVersion: cabloy.io/v1alpha1
 kind: CabloyCluster
-metadata: {name: former}
+metadata: {name: invalid}
 spec:
-  app: {name: former, generation: generic}
+  app: {framework: generic}
   workloads: [{name: absent}]
-  redis: {connections: {default: {host: redis}}, roles: {redlock: {}}}
+  redis: {host: redis}
+  schedules: [{name: never, cron: 0 0 31 2 *, target: {http: {path: /}}}]

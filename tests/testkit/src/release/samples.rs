@@ -29,7 +29,7 @@ pub fn lost(path: &str, old: &Value, new: &Value) -> Vec<String> {
 /// # Panics
 /// The part cannot be read, or a value is lost.
 pub fn assert_bad_days_open<T: Serialize + DeserializeOwned>(part: &str) {
-    // Earlier releases have no such file.
+    // The samples before that of 0.4.0 have no such file.
     let releases = entries()
         .iter()
         .skip_while(|entry| entry.version != "0.4.0");

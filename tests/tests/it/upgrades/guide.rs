@@ -56,7 +56,7 @@ impl<'a> User<'a> {
     pub(super) async fn of(stage: &'a Testbed, release: &Release) -> Self {
         let clone = tempfile::tempdir().unwrap();
         for program in ["cabloy-operator", "cabloy-agent"] {
-            let name = format!("{REGISTRY}/{program}:{}", release.tag);
+            let name = format!("{REGISTRY}/{program}:{}", release.version);
             let image = images::of_program(&release.programs().join(program), &name, clone.path());
             stage.cluster.import_image(&image.unwrap()).await;
         }
