@@ -125,9 +125,9 @@ async fn an_undo_to_an_outdated_agent_causes_one_problem_and_no_new_revision() {
     stage.settle("shop").await;
     let problems = await_problems(&stage, &["OutdatedLeader"]).await;
     assert_eq!(replica_sets(&stage).await, before);
-    let undone = stage.get("deployment", WORKLOAD).await;
-    assert_eq!(boot(&undone), boot(&stored["workload"]));
-    assert_eq!(agent(&undone), agent(&stored["workload"]));
+    let current = stage.get("deployment", WORKLOAD).await;
+    assert_eq!(boot(&current), boot(&stored["workload"]));
+    assert_eq!(agent(&current), agent(&stored["workload"]));
 
     let message = text(&problems[0]["message"]);
     let (_, command) = message.split_once("run kubectl ").expect(&message);
