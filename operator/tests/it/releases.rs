@@ -637,9 +637,9 @@ async fn the_operator_opens_the_stored_objects_of_each_release() {
     let _ = cluster.kubectl(&delete).await.success();
     install(cluster, &crd()).await;
 
-    values_work(cluster, &Sample::of(release::last())).await;
     for (version, namespace) in stored {
         let sample = Sample::of(version);
+        values_work(cluster, &sample).await;
         for example in items(&examples(&sample)) {
             let mut example = example.clone();
             example["metadata"]["namespace"] = json!("default");

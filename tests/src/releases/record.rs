@@ -12,7 +12,7 @@ use super::{NAMESPACE, Sample, hashes, names, scenario};
 use crate::cluster::{Cluster, Shape};
 
 /// Files that only the last release has. They describe its programs, and nothing that it has stored.
-const ONLY_IN_LAST: [&str; 4] = ["names.txt", "retired.txt", "status.json", "values.json"];
+const ONLY_IN_LAST: [&str; 3] = ["names.txt", "retired.txt", "status.json"];
 
 /// Records the samples and names of a release, and makes it the last one. It starts with the inputs of the release
 /// before, unless it has its own.
