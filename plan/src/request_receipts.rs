@@ -142,6 +142,7 @@ fn accept(
         resource: identity.uid.clone(),
         accepted_at: inherited.map(|_| observed.at),
         shards: first.and_then(|schedule| shard_position(&schedule.name).1),
+        inherited: inherited.is_some(),
         ..Receipt::default()
     };
 

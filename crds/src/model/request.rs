@@ -457,6 +457,8 @@ pub struct Receipt {
     pub finished_shards: BTreeSet<u32>,
     /// Revisions of a startup task when its rerun was accepted.
     pub revisions: BTreeSet<String>,
+    /// Whether the agents had the request before it got a receipt.
+    pub inherited: bool,
     /// Whether its annotation no longer has the request.
     pub withdrawn: bool,
 }
