@@ -143,7 +143,9 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
             .flat_map(|schedule| &schedule.results)
             .any(|run| run.reason == "CommandFailed" && run.message == "exit code 3: no ink")
     };
-    assert_eq!(agent.until("a run", has_failed).await.problems, []);
+    let problems = agent.until("a run", has_failed).await.problems;
+    let reasons: Vec<_> = problems.iter().map(|problem| problem.reason).collect();
+    assert_eq!(reasons, [ProblemKind::TickFailed]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use cabloy_crds::activity::{Activity, Query};
+use cabloy_crds::agent_status::Problem;
 use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::redis::{Redis, Version};
@@ -211,19 +212,17 @@ async fn a_missing_permission_or_a_nearly_full_master_gives_a_hint_and_loses_not
             let () = redis.run(&["ACL", "SETUSER", "default", &format!("-{cause}")]);
         }
         let agent = stage.agent("a").start();
+        let is_hint = |problem: &&Problem| problem.reason == ProblemKind::HistoryNotSaved;
+        let has_hint = |problems: &[Problem]| problems.iter().any(|problem| is_hint(&problem));
         let status = agent
             .until("a hint", |status| {
-                !status.problems.is_empty() && status.schedules[0].done > 10
+                has_hint(&status.problems) && status.schedules[0].done > 10
             })
             .await;
-        let hint = &status.problems[0];
+        let (hints, others): (Vec<_>, Vec<_>) = status.problems.iter().partition(is_hint);
+        assert!(hints[0].message.contains(fix), "{hints:?}");
         assert!(
-            hint.reason == ProblemKind::HistoryNotSaved && hint.message.contains(fix),
-            "{hint:?}"
-        );
-        assert!(
-            status
-                .problems
+            others
                 .iter()
                 .all(|problem| problem.reason == ProblemKind::RedisConfiguration),
             "{status:#?}"
@@ -233,7 +232,7 @@ async fn a_missing_permission_or_a_nearly_full_master_gives_a_hint_and_loses_not
         let () = redis.run(&["DEL", "app"]);
         until_stored(redis).await;
         agent
-            .until("no hint", |status| status.problems.is_empty())
+            .until("no hint", |status| !has_hint(&status.problems))
             .await;
     }
 }
@@ -454,8 +453,12 @@ async fn the_history_keeps_its_length_if_the_memory_is_unknown_and_gives_way_als
     let lengths =
         [RUNS, &RUNS.replace("report", "new")].map(|list| redis.run::<u64>(&["LLEN", list]));
     assert_eq!(lengths, [stored, 10]);
+    let hint = status
+        .problems
+        .iter()
+        .find(|problem| problem.reason == ProblemKind::HistoryNotSaved);
     assert!(
-        status.problems[0].message.contains("allow +info"),
+        hint.is_some_and(|hint| hint.message.contains("allow +info")),
         "{status:#?}"
     );
     agent.kill();

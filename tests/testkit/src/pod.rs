@@ -145,11 +145,6 @@ impl Pod {
         self.flag("--pod-uid", uid)
     }
 
-    /// Sets the port on which the app asks the agent.
-    pub fn control_port(self, port: u16) -> Self {
-        self.flag("--control-port", port.to_string())
-    }
-
     /// Lets a duty of the leader run five rounds a second.
     pub fn hasten(self, duty: &str) -> Self {
         self.flag("--duty-interval", format!("{duty}=200"))

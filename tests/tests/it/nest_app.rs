@@ -363,5 +363,8 @@ async fn commands_run_as_the_app_does_after_a_helper(stage: &Testbed, mei: &User
     mei.expect(&["run", "long"], 0, "").await;
     mei.expect(&["logs", "long"], 0, "as user 1000 in north")
         .await;
-    assert_eq!(agents(stage).await[0].problems, []);
+    // Earlier steps have let schedules fail on purpose.
+    let mut problems = agents(stage).await.remove(0).problems;
+    problems.retain(|problem| problem.reason.source() != cabloy_crds::problem::Source::Schedule);
+    assert_eq!(problems, []);
 }
