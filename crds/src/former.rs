@@ -262,7 +262,8 @@ mod resource {
             .iter()
             .map(|(old, new)| format!(", and {new} instead of {old}"));
         let defaults = if rename.old == GENERATION.old {
-            ". That also changes some defaults: see docs/operate/older-installations.md#former-names"
+            ". That also changes some defaults: see \
+             docs/operate/older-installations.md#former-names"
         } else {
             ""
         };

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub use super::agent_problem::Problem;
 use crate::model::agent_version;
 use crate::model::failed_ticks::FailedTicks;
 pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::lost_pod::LostPod;
-use crate::model::problem::{ProblemKind, Severity, Source};
 use crate::model::role_move::RoleMoveProgress;
 use crate::model::switchover::SwitchoverProgress;
 use crate::syntax::is_default;
@@ -300,27 +300,6 @@ pub struct SigningStatus {
     /// Number of signing keys. With 0 keys, calls are not signed.
     #[serde(default)]
     pub keys: usize,
-}
-
-/// Problem that needs attention.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Problem {
-    /// Kind of the problem.
-    pub reason: ProblemKind,
-    /// Description of the problem. It never contains secrets.
-    pub message: String,
-    /// Location of the problem: a file, a field of a file, or the address of a server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub path: Option<String>,
-}
-
-impl Problem {
-    /// Returns whether it is about the pod that reports it, and more than a hint.
-    #[must_use]
-    pub fn is_fault_of_pod(&self) -> bool {
-        self.reason.source() == Source::Agent && self.reason.severity() > Severity::Hint
-    }
 }
 
 /// Election from the view of one agent.
@@ -664,6 +643,7 @@ pub enum StartupState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::problem::ProblemKind;
 
     #[test]
     fn only_a_login_without_an_error_verifies_a_connection() {

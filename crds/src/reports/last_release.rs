@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::agent_status::Problem;
+use super::agent_problem::Problem;
 use super::lists::each_problem;
 use crate::model::problem::ProblemKind;
 

@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::agent_status::Problem;
+use super::agent_problem::Problem;
 use crate::model::problem::ProblemKind;
 
 /// Reads requests or their receipts, and skips the unreadable ones. Whoever has made such a request sees no receipt.

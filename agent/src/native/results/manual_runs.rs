@@ -99,7 +99,8 @@ fn waits_for(server: &str, schedule: &str, trigger: &str) -> Problem {
     Problem {
         reason: ProblemKind::NotWatched,
         message: format!(
-            "the leader cannot read {server}, where the manual run {trigger} of {schedule} may have \
+            "the leader cannot read {server}, where the manual run {trigger} of {schedule} may \
+             have \
              started: it waits until that server is read, or the move of the queues has ended"
         ),
         path: None,

@@ -139,9 +139,9 @@ impl Mover {
                 self.record_moved(moved);
                 for key in big {
                     let new = self.key(&format!("piece:{}", self.pod.process));
-                    let copied = self.copy_big(from, to, &key, &new).await;
+                    let result = self.copy_big(from, to, &key, &new).await;
                     let removed = to.query::<()>(&command("UNLINK", new)).await;
-                    if let Err(error) = copied {
+                    if let Err(error) = result {
                         let Some(reason) = error.why_uncopyable() else {
                             return Err(error);
                         };

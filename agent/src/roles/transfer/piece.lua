@@ -1,7 +1,7 @@
 -- Runs a command that reads a part of KEYS[1]. Returns the memory that the agent needs for the reply, and the reply
 -- unless that is too much. Nobody knows the size of an element before the server has read it.
 --   ARGV  the maximum size, the size that the agent adds for each line, the command, and its arguments after the key
-local key, limit, line_cost, command = KEYS[1], tonumber(ARGV[1]), tonumber(ARGV[2]), ARGV[3]
+local key, limit, line_cost, command = KEYS[1], assert(tonumber(ARGV[1])), assert(tonumber(ARGV[2])), ARGV[3]
 
 -- Fields that a copy needs from each subcommand of XINFO. The others include whole entries.
 local INFO_FIELDS = {

@@ -200,7 +200,8 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
         _ if open.unused => format!("nothing moves from {from}, because no pod has worked with it"),
         _ if open.ownership == Ownership::Guessed => {
             format!(
-                "the move waits while {from} has jobs: write queues.prefix to move them to {to}, or abandon the move"
+                "the move waits while {from} has jobs: write queues.prefix to move them to {to}, \
+                 or abandon the move"
             )
         }
         MovedData::Jobs { prefix } => format!("jobs {prefix}:* move from {from} to {to}"),
