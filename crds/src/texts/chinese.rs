@@ -308,7 +308,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::NotGuarded | Kind::NotTakenOver => {
             "请检查 Redis 用户的权限。如果 app.name 写错了，请删除资源，改用正确的名字重新提交。"
         }
-        Kind::NotWatched => "本页不显示这些任务，暂停对它们也无效。",
+        Kind::NotWatched => "请查看提示信息：它会指出未受监控的任务，或正在等待的手动执行。",
         Kind::ScheduleWaiting => {
             "旧 Pod 无法执行这个任务。最后一个旧 Pod 结束后，或者等待 45 秒后，它会自动开始。"
         }

@@ -50,7 +50,7 @@ export const LONGER_ADVICE = {
   SchedulePaused: '`pauseOnFailure` 暂停了它。排除故障后，请手动执行一次，或者编辑这个任务。',
   NotGuarded:
     '如果 `app.name` 写错了，请删除资源，改用正确的名字重新提交。如果提示信息中有“too large”，请调大 agent 的内存。否则请改正 Redis 用户的权限。',
-  NotWatched: '状态中缺少这些任务或启动项，因为达到了数量上限，或者它们由另一份资源守护。暂停对它们也无效。',
+  NotWatched: '状态中缺少这些任务或启动项，因为达到了数量上限，或者它们由另一份资源守护。暂停对它们也无效。迁移队列期间，如果 leader 无法读取另一台服务器，它也会指出正在等待的手动执行。',
   SchedulesRestored:
     '应用已重新添加提示信息中列出的任务。这期间的调度已经丢失；如果队列被清空过，等待中的作业也已丢失。这条警告在一分钟后消失。如果丢失的调度很重要，请用 `cabloy run` 执行一次。',
   ScheduleMissing:
