@@ -13,6 +13,7 @@ use std::{
 };
 
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::problem::Source;
 use cabloy_crds::switchover::{Delay, SwitchoverProgress};
 use cabloy_crds::{
     agent_status::{AgentStatus, MAX_RESULTS, ScheduleStatus},
@@ -357,6 +358,10 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .startups
         .iter_mut()
         .for_each(|task| shorten(&mut task.message));
+    // Failing schedules must not push out the other problems, which the operator learns only from this list.
+    status
+        .problems
+        .sort_by_key(|problem| problem.reason.source() == Source::Schedule);
     status.problems.truncate(MAX_ITEMS);
     for problem in &mut status.problems {
         shorten(&mut problem.message);
@@ -502,6 +507,22 @@ mod tests {
             read(answer(true, 100_000)).await,
             Err(PollError::Body(_))
         ));
+    }
+
+    #[test]
+    fn many_failing_schedules_hide_no_other_problem() {
+        let problem = |reason| serde_json::from_value(json!({"reason": reason, "message": ""}));
+        let mut problems = vec![problem("TickFailed").unwrap(); MAX_ITEMS];
+        problems.push(problem("QueueStuck").unwrap());
+        let status = AgentStatus {
+            problems,
+            ..AgentStatus::default()
+        };
+        let kept = summary(status).unwrap().problems;
+        assert_eq!(
+            (kept.len(), kept[0].reason.as_str()),
+            (MAX_ITEMS, "QueueStuck")
+        );
     }
 
     #[test]

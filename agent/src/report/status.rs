@@ -54,7 +54,6 @@ impl Overview {
         if let Some(elector) = self.pod.elector() {
             problems.extend(state_problems(&elector.status()));
         }
-        problems.extend(schedule_problems);
         if self.runs.traces.settings().is_some() {
             problems.extend(self.runs.traces.problem());
         }
@@ -63,6 +62,8 @@ impl Overview {
         problems.extend(self.pod_problems(&config));
         problems.extend(self.duty_problems());
         problems.extend(silent_startups(&board.startups, place));
+        // There may be hundreds of these, and the operator keeps only the start of a long list.
+        problems.extend(schedule_problems);
 
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let ready_since = self.ready_since();
