@@ -1,7 +1,8 @@
 //! Decides when a workload gets the agent of a newer operator.
 //!
 //! A new agent changes the pod template, which replaces all pods. An upgrade of the operator must not cause that. So
-//! with `agent.update: WithRollout`, the update waits until the user restarts the workload, or until it is down.
+//! with `agent.update: WithRollout`, the update waits until the user restarts the workload, or until it is down
+//! for another reason than a rollback.
 
 use cabloy_crds::{CabloyClusterSpec, resource::AgentUpdate};
 
@@ -24,11 +25,35 @@ pub(super) fn updates_agent_now(
         .pods
         .iter()
         .filter(|pod| !pod.terminating && pod.boot_config_map.as_deref() == live.boot());
-    let restarted_at = live.restarted_at();
-    let is_restarting = pods.any(|pod| pod.restarted_at < restarted_at);
     let update = validated.agent.as_ref().map(|agent| agent.update);
-    let is_replacing_pods = is_restarting || live.is_down(target.workload.reference.kind);
-    update == Some(AgentUpdate::WithRollout) && is_replacing_pods
+    if update != Some(AgentUpdate::WithRollout) {
+        return false;
+    }
+    if pods
+        .clone()
+        .any(|pod| pod.restarted_at < live.restarted_at())
+    {
+        return true;
+    }
+
+    // A rollback often has no ready pod, and always with `Recreate`. A new revision would replace the pods that start,
+    // and with the tag `latest` it would run a migration. So only an agent that cannot start is a reason.
+    let is_down = live.is_down(target.workload.reference.kind);
+    is_down
+        && (!is_rolled_back(live, observed)
+            || pods.any(|pod| !pod.agent_runs && pod.fault.is_some()))
+}
+
+/// Returns whether the workload has returned to an earlier revision, which then gets the highest number.
+fn is_rolled_back(live: &LiveWorkload, observed: &ObservedState) -> bool {
+    let revisions = observed
+        .revisions
+        .iter()
+        .filter(|revision| revision.owner == live.uid());
+    let current = revisions.clone().max_by_key(|revision| revision.number);
+    let last_created = revisions.max_by_key(|revision| (revision.created, revision.number));
+    // The revisions have a watch of their own, and may not show the new number yet.
+    last_created.is_some_and(|last| Some(last) != current || last.boot.as_deref() != live.boot())
 }
 
 /// Returns what a person does to give these workloads the operator's agent. It ends with the command.

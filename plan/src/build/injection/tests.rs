@@ -848,6 +848,34 @@ fn a_refused_pause_names_the_field_that_removes_it() {
 }
 
 #[test]
+fn a_rollback_without_a_ready_pod_keeps_its_agent() {
+    // Each revision has its number, the second of its creation, and whether it has the present fields.
+    for (revisions, image) in [
+        ([(1, 10, true), (2, 20, true)], "repo/agent:2.0.0"),
+        ([(3, 10, true), (2, 20, true)], "repo/agent:1.0.0"),
+        ([(1, 10, true), (2, 20, false)], "repo/agent:1.0.0"),
+    ] {
+        let validated = sound(&json!({}));
+        let mut world = World::with_app(&json!({}));
+        world.reconcile(&validated);
+        world.settings.agent_version = "2.0.0".into();
+        world.live.0["status"] = json!({ "observedGeneration": 1, "readyReplicas": 0 });
+        let boot = world.live.boot().unwrap().to_owned();
+        let revision = |(number, second, is_present): (u64, i64, bool)| crate::ObservedRevision {
+            owner: world.live.uid().to_owned(),
+            hash: format!("of-{second}"),
+            number,
+            created: jiff::Timestamp::from_second(second).ok(),
+            boot: Some(if is_present { &boot } else { "later" }.to_owned()),
+            ..crate::ObservedRevision::default()
+        };
+        world.observed.revisions = revisions.map(revision).into();
+        world.reconcile(&validated);
+        assert_eq!(world.agent()["image"], image, "{revisions:?}");
+    }
+}
+
+#[test]
 fn a_former_agent_version_restarts_no_pod() {
     let asks_for = |version| sound(&json!({ "agent": { "version": version } }));
     let mut world = World::with_app(&json!({}));
