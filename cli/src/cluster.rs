@@ -20,7 +20,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
@@ -337,9 +336,12 @@ impl Cluster {
         &self,
         mut make: impl FnMut(&CabloyCluster) -> UserRequest,
     ) -> Result<(), Failure> {
-        for _ in 0..MAX_EDITS {
+        for attempt in 0..MAX_EDITS {
             let resource = self.resource().await?;
-            self.check_leader(&resource).await?;
+            // The check takes time, in which another user can edit the resource again.
+            if attempt == 0 {
+                self.check_leader(&resource).await?;
+            }
             let edit = user_request::edit(&resource, &make(&resource), Timestamp::now())?;
             // The resource version prevents overwriting the request of another user.
             let patch = json!({ "metadata": {
@@ -368,16 +370,12 @@ impl Cluster {
 
     /// Fails while an agent leads that is older than the last release.
     async fn check_leader(&self, resource: &CabloyCluster) -> Result<(), Failure> {
-        // The status says whether any pod has such an agent, which spares each other request a call to the leader.
-        let has_old_agent = resource
-            .status
-            .iter()
-            .flat_map(|status| &status.problems)
-            .any(|finding| finding.kind() == ProblemKind::OutdatedLeader);
-        if !has_old_agent {
+        // A request needs no right to read pods, so an unknown leader does not stop it.
+        let Ok(pods) = self.pods(&resource.name_any()).await else {
             return Ok(());
-        }
-        let app = self.read(resource, 1).await?;
+        };
+        let agents = self.agents(resource, &pods, 1).await;
+        let app = self.app_of(resource, &pods, &[], agents, &Operator::Present);
         let Some(cause) = app.unsupported_leader() else {
             return Ok(());
         };
@@ -454,7 +452,10 @@ impl Cluster {
             }
         }
         match (error, app.unsupported_leader()) {
-            (Some(error), Some(cause)) => Err(format!("{cause}: {error}")),
+            (Some(_), Some(cause)) => Err(format!(
+                "{cause}: `{} doctor` prints the command that updates it",
+                crate::invocation::command_name()
+            )),
             (Some(error), None) => Err(error),
             (None, _) => Err("the app has no pod whose agent could read it from Redis".to_owned()),
         }
@@ -619,9 +620,7 @@ mod tests {
             let edits = Arc::new(AtomicUsize::new(0));
             let count = edits.clone();
             let respond = move |path: &str| {
-                let mut resource = json!(shop(&json!({})));
-                resource["status"]["problems"] =
-                    json!([{ "reason": "OutdatedLeader", "message": "" }]);
+                let resource = json!(shop(&json!({})));
                 let list = |items| (200, json!({ "metadata": {}, "items": items }));
                 match path.rsplit('/').next().unwrap() {
                     "cabloyclusters" => list(json!([resource])),
@@ -675,6 +674,7 @@ mod tests {
                     let list = json!({ "metadata": {}, "items": [shop(&json!({}))] });
                     (200, list)
                 }
+                "/api/v1/namespaces/shop/pods" => (200, json!({ "metadata": {}, "items": [] })),
                 _ if count.fetch_add(1, Ordering::Relaxed) == 0 => {
                     let conflict = json!({ "message": "", "reason": "Conflict", "code": 409 });
                     (409, conflict)

@@ -158,7 +158,7 @@ impl StatusBuilder<'_> {
         let types = conditions_of_applied(validated);
         self.findings = record_applied(&mut self.status, validated, applied, observed, self.now);
         self.add_agent_findings(&types);
-        outdated_leader::add_warning(&mut self.findings, observed, validated);
+        outdated_leader::add_warning(&mut self.findings, observed, Some(validated));
         self.findings
             .extend(agents::changed_images(observed, validated));
         agents::add_secret_advice(&mut self.findings, validated);
@@ -179,6 +179,7 @@ impl StatusBuilder<'_> {
                 .push(Finding::new(error.kind(), error.to_string()));
         }
         self.add_agent_findings(&types);
+        outdated_leader::add_warning(&mut self.findings, self.observed, None);
         let file = self.observed.agent_file.as_ref();
         self.update_tasks(file.map(|file| &file.schedules[..]));
 

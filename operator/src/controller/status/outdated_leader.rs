@@ -11,10 +11,12 @@ use cabloy_plan::{ObservedState, ValidatedCluster, agent_update_advice};
 use super::agents::answers;
 
 /// Adds one warning for all such agents. It replaces the hints that advise the same command.
+///
+/// `validated` is `None` while the resource is invalid.
 pub(super) fn add_warning(
     findings: &mut Vec<Finding>,
     observed: &ObservedState,
-    validated: &ValidatedCluster,
+    validated: Option<&ValidatedCluster>,
 ) {
     let old: Vec<_> = answers(observed)
         .filter(|(_, agent)| agent.is_unsupported())
@@ -23,28 +25,14 @@ pub(super) fn add_warning(
         return;
     };
 
-    // A restart would add nothing to a rollout that replaces these pods already.
-    let has_old_agent = |boot: &str| {
-        old.iter()
-            .any(|(pod, _)| pod.boot_config_map.as_deref() == Some(boot))
-    };
-    let workloads: Vec<_> = validated
-        .workloads
+    let boots: Vec<_> = old
         .iter()
-        .map(|workload| workload.reference.clone())
-        .filter(|reference| {
-            let boot = observed.live(reference).and_then(|live| live.boot());
-            boot.is_some_and(has_old_agent)
-        })
+        .filter_map(|(pod, _)| pod.boot_config_map.as_deref())
         .collect();
-    let advice = if workloads.is_empty() {
-        "let the rollout finish, which replaces it".to_owned()
-    } else {
-        let namespace = &validated.identity.namespace;
-        let update = agent_update_advice(&validated.spec, namespace, &workloads);
-        format!("to update it, {update}")
+    let advice = match validated {
+        Some(validated) => advice(&boots, findings, observed, validated),
+        None => "correct the resource first, because no restart updates it until then".to_owned(),
     };
-
     let message = format!(
         "pod {} has agent {}, which is older than {OLDEST_AGENT} and may ignore parts of the \
          resource: {advice}",
@@ -52,4 +40,38 @@ pub(super) fn add_warning(
     );
     findings.retain(|finding| finding.kind() != ProblemKind::UpdateAvailable);
     findings.push(Finding::new(ProblemKind::OutdatedLeader, message));
+}
+
+/// Returns what replaces the pods with these boot `ConfigMaps`.
+fn advice(
+    boots: &[&str],
+    findings: &[Finding],
+    observed: &ObservedState,
+    validated: &ValidatedCluster,
+) -> String {
+    let workloads: Vec<_> = validated
+        .workloads
+        .iter()
+        .map(|workload| workload.reference.clone())
+        .filter(|reference| {
+            let boot = observed.live(reference).and_then(|live| live.boot());
+            boot.is_some_and(|boot| boots.contains(&boot))
+        })
+        .collect();
+    if workloads.is_empty() {
+        return "let the rollout finish, which replaces it".to_owned();
+    }
+
+    let update = agent_update_advice(&validated.spec, &validated.identity.namespace, &workloads);
+    let has_other_image = findings
+        .iter()
+        .any(|finding| finding.kind() == ProblemKind::UpdateAvailable);
+    if has_other_image {
+        format!("to update it, {update}")
+    } else {
+        format!(
+            "the operator injects the same image, so remove agent.image.tag from the values of \
+             its chart; then {update}"
+        )
+    }
 }

@@ -1175,6 +1175,26 @@ fn agents_before_the_last_release_cause_one_warning_with_the_way_out() {
 }
 
 #[test]
+fn the_warning_of_an_old_agent_says_if_a_restart_alone_would_keep_it() {
+    let old = AgentStatus {
+        version: "0.5.0".into(),
+        ..leader("a")
+    };
+    let mut observed = observed(vec![old]);
+    observed.pods[0].boot_config_map = Some("old".into());
+    let mut live = live(2);
+    live.0["spec"]["template"]["metadata"]["annotations"][BOOT_CONFIG_MAP] = "old".into();
+    observed.workloads = [(rolled_out().workloads[0].0.clone(), Some(live))].into();
+
+    let pinned = status_of(&json!({}), &observed, &rolled_out());
+    assert!(message(&pinned, "AgentsHealthy").contains("remove agent.image.tag"));
+
+    let invalid = Outcome::Refused(&[]);
+    let refused = compute(&identity(), &observed, &invalid, Some(&pinned), now()).status;
+    assert!(message(&refused, "AgentsHealthy").contains("correct the resource first"));
+}
+
+#[test]
 fn a_schedule_with_shards_counts_once() {
     let mut spec = scheduled(&["tick"]);
     (
