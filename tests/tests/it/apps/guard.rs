@@ -160,7 +160,8 @@ async fn start(shop: &mut Shop, number: u64) -> Result<String> {
         schedules[name] = json!({"every": every, "queue": queue.unwrap_or("a-schedule:schedule")});
     }
     let release = Release::new(&number.to_string()).schedules(&schedules);
-    shop.deploy(&release.without_link_to_agent());
+    // The guard learns a schedule from its first job, which Vona runs at once. It cannot restore one whose job is gone.
+    shop.deploy(&release.without_link_to_agent().keeping_finished_jobs());
     let pod = shop.add_ready_pod("web").await?;
     until_started(shop, &pod, 1).await?;
     Ok(pod)
