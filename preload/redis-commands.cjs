@@ -135,6 +135,13 @@ class Cursors {
    */
   restart(command) {
     const { position, idOf } = Cursors.describe(command);
+    // The new server may return a number that another scan has from the old one. A leading zero tells the two apart,
+    // and Redis ignores it.
+    const { resolve } = command;
+    command.resolve = (/** @type {unknown} */ reply) => {
+      if (Array.isArray(reply) && this.open.has(idOf(reply[0]))) reply[0] = Buffer.from(`0${reply[0]}`);
+      return resolve.call(command, reply);
+    };
     if (!this.take(idOf(command.args[position]))) return false;
     command.args[position] = '0';
     return true;
