@@ -61,12 +61,19 @@ async fn each_tick_is_called_once_by_one_of_three() {
         assert_eq!(call.headers["host"], host);
         assert_eq!(call.headers["ce-specversion"], "1.0");
         assert_eq!(call.key, format!("\"prod/shop/a@{}\"", call.tick()));
-        assert_eq!(
-            call.token,
-            Some(status.election.as_ref().unwrap().token.unwrap())
-        );
         assert_eq!(call.attempt, 1);
     }
+    // The leader starts a new term if a rival has left a higher promise on one master.
+    let mut tokens: Vec<_> = calls
+        .iter()
+        .map(|call| (call.tick(), call.token.unwrap()))
+        .collect();
+    tokens.sort_unstable();
+    assert!(tokens.is_sorted_by_key(|(_, token)| *token), "{tokens:?}");
+    assert_eq!(
+        tokens.last().map(|(_, token)| *token),
+        status.election.as_ref().unwrap().token
+    );
     assert_eq!(leader.metric("cabloy_agent_leader").await, "1");
     assert!(
         leader
