@@ -5,10 +5,12 @@
 //!
 //! * `transfer` has what those two share.
 //! * `shared_keyspace` finds other installations that use the same keys. Their data must not be moved or removed.
+//! * `foreign_keys` finds the keys of an environment that has no resource, before a copy overwrites them.
 //! * `redis_load` measures the servers, and advises which role to move.
 //! * [`probe_command`] is the command that tests a connection by hand.
 
 pub(crate) mod connection_check;
+mod foreign_keys;
 pub(crate) mod moves;
 pub mod probe_command;
 pub(crate) mod redis_load;

@@ -45,6 +45,7 @@ pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
+pub(crate) use role_moves::incoming_keys;
 pub use role_moves::{RoleMoves, pods_on_old_server, progress};
 pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};

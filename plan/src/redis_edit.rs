@@ -24,7 +24,7 @@ use serde_json::json;
 
 use self::{borrowed::BorrowedServers, results::TestResults};
 use crate::{
-    build::{RoleMoves, progress},
+    build::{RoleMoves, incoming_keys, progress},
     observed::ObservedState,
     validate::{RedisEdit, Requests, ResolvedRole, ValidatedCluster, validate},
 };
@@ -237,7 +237,11 @@ impl<'a> Edit<'a> {
     fn hold(self, held: HeldEdit, failure: Option<TestFailure>) -> ValidatedCluster {
         let HeldEdit { applied, changed } = held;
         let mut unverified = self.unverified;
-        unverified.extend(unverified_entries(changed, Blocks::Edit, &self.wanted));
+        for mut entry in unverified_entries(changed, Blocks::Edit, &self.wanted) {
+            // After the edit has applied, the movers ask instead, and a person can confirm.
+            entry.incoming = incoming_keys(&self.wanted, self.observed, &entry.connection);
+            unverified.push(entry);
+        }
         unverified.extend(self.borrowed.entries);
 
         let redlock = self.wanted.role(REDLOCK_ROLE);
@@ -367,6 +371,7 @@ fn unverified_entries(
         blocks,
         withdrawn: false,
         is_borrowed: false,
+        incoming: Vec::new(),
     })
 }
 

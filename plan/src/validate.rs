@@ -166,7 +166,7 @@ pub struct ValidatedCluster {
     pub workloads: Vec<Workload>,
     /// Redis roles, sorted by name.
     pub roles: Vec<ResolvedRole>,
-    /// Data that moves when somebody edits the server of a role.
+    /// Jobs and messages that move when somebody edits the server of a role.
     pub role_data: Vec<RoleData>,
     /// Settings of the agent. `None` if the agent is disabled.
     pub agent: Option<AgentSettings>,
@@ -217,6 +217,15 @@ impl ValidatedCluster {
     pub(crate) fn keyspaces(&self) -> Vec<agent_config::Keyspace> {
         let cluster = format!("{}/{}", self.identity.namespace, self.identity.name);
         role_data::keyspaces(&self.spec, &self.app.name, &self.roles, &cluster)
+    }
+
+    /// Returns the prefix of the app's queues, also if they do not move.
+    pub(crate) fn queue_prefix(&self) -> Option<String> {
+        let of_role = |role: &ResolvedRole| {
+            role_data::queue_prefix(&self.spec, &self.app.name, &self.roles, &role.name)
+        };
+        let (prefix, _) = self.roles.iter().find_map(of_role)?;
+        Some(prefix)
     }
 
     pub(crate) fn connections(&self) -> Vec<RoleConnection> {

@@ -153,6 +153,11 @@ impl Owners {
         self.own.is_some()
     }
 
+    /// Returns whether a partner has used the keyspace.
+    pub(crate) fn has_partner(&self) -> bool {
+        !self.partners.is_empty()
+    }
+
     /// Returns the other installations that use the keyspace now, except for partners and predecessors.
     pub(crate) fn active(&self) -> impl Iterator<Item = &Owner> {
         self.others

@@ -2,7 +2,7 @@
 //!
 //! A typo in a host or a password must not reach a running app. The operator does not test a connection, because that
 //! takes the pod's network and Secrets. So it lists the unverified connections in the agent's file, and reads the
-//! results from `/status`. The tests change no data.
+//! results from `/status`. The tests change no data of the app.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,13 +13,17 @@ use cabloy_crds::agent_status::{ConnectionTest, Problem};
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::FORMER_SECRETS_DIR;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::{Blocks, RoleConnection, Unverified};
+use cabloy_crds::redis_edit::{Blocks, IncomingKeys, RoleConnection, Unverified};
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
 use super::Roles;
+use super::foreign_keys::{self, Arrival};
+use super::transfer::AGENT_INFIX;
+use super::transfer::checks::write_marker;
+use super::transfer::server::{Error, OpenServer, command};
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::{LoadedConfig, read_server, without_secrets};
 use crate::log::OrLog as _;
@@ -29,7 +33,7 @@ use crate::redis::Server;
 use crate::redis::dial::{self, CONNECT_TIMEOUT};
 use crate::redis::error::{NodeError, problem_kind};
 use crate::redis::keyspace_owners::Owners;
-use crate::redis::role_connections::connect;
+use crate::redis::role_connections::{RoleConnections, connect, connect_to_read};
 use crate::redis::server_requirements::{Requirements, check_server};
 
 /// Interval between two tests. Those that have passed are repeated too, because an edit may wait long for another one.
@@ -185,9 +189,13 @@ async fn test(loaded: &LoadedConfig, entry: &Unverified) -> ConnectionTest {
     match read_server(&client, &entry.connection.role) {
         Ok(server) => {
             let needs = requirements(loaded, entry);
+            let verified = async {
+                verify_server(&server, &needs, &loaded.file).await?;
+                verify_keys(&server, entry, loaded).await
+            };
             ConnectionTest {
                 partial: false,
-                error: verify_server(&server, &needs, &loaded.file).await.err(),
+                error: verified.await.err(),
             }
         }
         // Only pods that start after the edit have its new Secrets.
@@ -295,6 +303,75 @@ async fn verify_server(
         }),
         None => Ok(()),
     }
+}
+
+/// Checks that the edit would overwrite no foreign key.
+async fn verify_keys(
+    server: &Server,
+    entry: &Unverified,
+    loaded: &LoadedConfig,
+) -> Result<(), Problem> {
+    if entry.incoming.is_empty() {
+        return Ok(());
+    }
+    let found = async {
+        let to = OpenServer::connect(server.clone(), &RoleConnections::default()).await?;
+        for keys in &entry.incoming {
+            let arrival = Arrival::of_test(entry, keys, &loaded.file);
+            if let Some(key) = arrival.preview(&to).await?
+                && !is_exempt(&arrival, keys, &to, loaded).await?
+            {
+                return Ok(Some(key));
+            }
+        }
+        Ok(None)
+    };
+    let (reason, message) = match found.await {
+        Ok(None) => return Ok(()),
+        Ok(Some(key)) => (
+            ProblemKind::KeyspaceShared,
+            format!(
+                "it {}; to use them without a copy, write move: None for the role",
+                foreign_keys::describe(&key)
+            ),
+        ),
+        Err(Error::NoConnection(_, error)) => return Err(problem(&error, None)),
+        Err(error) => (ProblemKind::UnexpectedAnswer, error.to_string()),
+    };
+    Err(Problem {
+        reason,
+        message,
+        path: None,
+    })
+}
+
+/// Returns whether the old server is dead, or shows that the keys on the new one are ours.
+async fn is_exempt(
+    arrival: &Arrival<'_>,
+    keys: &IncomingKeys,
+    to: &OpenServer,
+    loaded: &LoadedConfig,
+) -> Result<bool, Error> {
+    let old = loaded.app_redis.server(&keys.from, "");
+    let old = old.map_err(|problem| problem.message);
+    let Some(master) = old.or_log("read the credentials of an old server") else {
+        return Ok(false);
+    };
+    let from = match connect_to_read(&master).await {
+        Ok(connection) => OpenServer { master, connection },
+        // If it only restarts, the mover finds the keys again.
+        Err(error) => return Ok(Error::NoConnection(master.address(), error).is_silence()),
+    };
+    if arrival.is_related(&from, to).await? {
+        return Ok(true);
+    }
+
+    // The marker goes to the old server, which is known to be ours. If that refuses it, it is another database.
+    let marker = format!("{}{AGENT_INFIX}test:{}", keys.prefix, uuid::Uuid::new_v4());
+    let written = write_marker(to, &from, &marker).await;
+    let removed = from.query::<()>(&command("UNLINK", marker)).await;
+    removed.or_log("remove the marker of a test");
+    Ok(written.or_log("compare two addresses") == Some(None))
 }
 
 fn problem(error: &NodeError, server_error: Option<ForeignText>) -> Problem {

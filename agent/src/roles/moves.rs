@@ -8,6 +8,7 @@
 //!
 //! * [`jobs`] moves jobs of `BullMQ`, which [`queues`] finds. [`keys`] copies keys, and [`big_keys`] those that need
 //!   several commands. [`messages`] relays messages between the servers.
+//! * [`outdated_keys`] finds the keys that the app has left on a server to which it returns.
 //! * [`ownership`] examines the servers before a move, and [`audit`] the old one after it.
 //! * [`lease`] shares the progress with other agents.
 //! * [`replicas`] waits until replicas confirm the writes. [`wait_reason`] logs why a move waits.
@@ -18,6 +19,7 @@ mod jobs;
 mod keys;
 mod lease;
 mod messages;
+mod outdated_keys;
 mod ownership;
 mod progress;
 mod queues;
@@ -29,18 +31,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::RedisClient;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_crds::switchover::{DEAD_AFTER, refusal_timeout};
 use cabloy_redlock::ErrorKind;
+use jiff::{SignedDuration, Timestamp};
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 
+use super::foreign_keys::Arrival;
 use super::transfer::server::{self, Error, OpenServer};
 use super::transfer::wait_reason::WaitReason;
 use super::transfer::{AGENT_INFIX, checks};
 use crate::circuit_breaker::OptionalTask;
+use crate::config::files::LoadedConfig;
 use crate::pod::Pod;
 use crate::redis::Server;
+use crate::redis::error::problem_kind;
 use crate::redis::role_connections::RoleConnections;
 use audit::Audit;
 pub(crate) use progress::ProgressBoard;
@@ -104,6 +112,8 @@ struct Mover {
     has_findings: bool,
     /// Prefixes of the caches that this agent has yet to empty.
     caches: Vec<String>,
+    /// Whether the old server is a replica, which takes no marker.
+    is_old_server_read_only: bool,
     /// Start of the search for other workers, in milliseconds by the clock of the old server.
     watched_since: Option<u64>,
     /// Reason that the log has last shown. `None` while data moves.
@@ -127,6 +137,7 @@ impl Mover {
             details: MoveDetails::default(),
             pace: (Instant::now(), 0),
             has_findings: false,
+            is_old_server_read_only: false,
             watched_since: None,
             wait_reason: None,
         }
@@ -165,14 +176,31 @@ impl Mover {
         // Meanwhile another agent can take the lease.
         self.pod.breakers.until_resumed(OptionalTask::Moves).await;
         let to = self.connect(&self.spec.to).await?;
+        // This does not wait for the lease, because the app in this pod is about to write there.
+        let loaded = self.loaded()?;
+        let mut foreign_key = None;
+        if !self.progress.done {
+            foreign_key = Arrival::of_move(&self.spec, &loaded.file)
+                .record(&to)
+                .await?;
+        }
         let held = self.hold_lease(&to, 0).await;
         self.name_missing_permissions(held, &[&to]).await?;
         if !self.progress.done {
             let role = self.spec.role.clone();
             let id = self.spec.id;
-            // This comes first, because the old server may refuse the agent.
-            self.empty_caches(&to).await?;
-            let from = self.connect_to_old_server().await?;
+            // These steps come first, because the old server may refuse the agent.
+            if !self.spec.unused {
+                self.note_return(&to).await?;
+                if foreign_key.is_none() {
+                    self.empty_caches(&to).await?;
+                }
+            }
+            let from = self.connect_to_old_server().await;
+            if !self.spec.unused && from.as_ref().is_err_and(Error::is_silence) {
+                self.empty_caches(&to).await?;
+            }
+            let from = from?;
             if self.progress.error.is_none() {
                 let from = from.address();
                 let to = to.address();
@@ -183,8 +211,18 @@ impl Mover {
             let moved = breakers
                 .run(OptionalTask::Moves, self.transfer(&from, &to))
                 .await;
-            self.name_missing_permissions(moved, &[&to, &from]).await?;
+            // A refusal of the old server ends an optional move, so it must keep its kind.
+            let repairable: &[_] = if self.spec.is_optional {
+                &[&to]
+            } else {
+                &[&to, &from]
+            };
+            self.name_missing_permissions(moved, repairable).await?;
             self.confirm_end(&from, &to).await?;
+            if !self.spec.unused {
+                let arrival = Arrival::of_move(&self.spec, &loaded.file);
+                arrival.allow_return(&from).await;
+            }
             self.finish(&to).await?;
             tracing::info!(
                 role,
@@ -311,11 +349,14 @@ impl Mover {
         result
     }
 
-    fn server(&self, client: &RedisClient) -> Result<Server, Error> {
-        let loaded = self
-            .pod
+    fn loaded(&self) -> Result<Arc<LoadedConfig>, Error> {
+        self.pod
             .loaded()
-            .ok_or(Error::Unable(WaitReason::NoConfiguration))?;
+            .ok_or(Error::Unable(WaitReason::NoConfiguration))
+    }
+
+    fn server(&self, client: &RedisClient) -> Result<Server, Error> {
+        let loaded = self.loaded()?;
         // Only pods of the newest revision have the passwords of both servers.
         let server = loaded.app_redis.server(client, &self.spec.role);
         server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))
@@ -325,7 +366,8 @@ impl Mover {
         OpenServer::connect(self.server(client)?, &self.connections).await
     }
 
-    async fn connect_to_old_server(&self) -> Result<OpenServer, Error> {
+    async fn connect_to_old_server(&mut self) -> Result<OpenServer, Error> {
+        self.is_old_server_read_only = false;
         let from = &self.spec.from;
         match self.connect(from).await {
             // No pod is left that could have it.
@@ -338,6 +380,7 @@ impl Mover {
             Err(Error::NoConnection(_, error))
                 if self.spec.is_optional && error.kind == ErrorKind::ReadOnly =>
             {
+                self.is_old_server_read_only = true;
                 OpenServer::connect_to_read(self.server(from)?).await
             }
             connected => connected,
@@ -377,6 +420,12 @@ impl Mover {
             Error::OwnershipUnclear(doubt, _) => Some(doubt.clone()),
             _ => None,
         };
+        let known = self.details.old_server_lost_at;
+        let known = known.filter(|_| self.progress.error.is_some());
+        self.details.old_server_lost_at = self
+            .old_server_timeout(error)
+            .and_then(|timeout| known.or(Timestamp::now().checked_add(timeout).ok()));
+
         let error = error.to_string();
         if self.progress.error.as_ref() != Some(&error) {
             let RoleMove { role, id, .. } = &self.spec;
@@ -385,6 +434,26 @@ impl Mover {
         self.progress.error = Some(error);
         self.details.seconds_left = None;
         self.publish();
+    }
+
+    /// Returns how long this error may last before the old server counts as lost. `None` if it has another cause.
+    fn old_server_timeout(&self, error: &Error) -> Option<SignedDuration> {
+        let old = match self.server(&self.spec.from) {
+            Ok(old) => old.address(),
+            Err(Error::Unable(WaitReason::MissingSecret(_))) if !self.spec.rolling => {
+                return refusal_timeout(ProblemKind::MissingSecret);
+            }
+            Err(_) => return None,
+        };
+        match error {
+            Error::NoConnection(address, error) if *address == old => {
+                Some(refusal_timeout(problem_kind(error.kind)).unwrap_or(DEAD_AFTER))
+            }
+            Error::Refused(address, _) | Error::CommandDenied(address, _) if *address == old => {
+                Some(DEAD_AFTER)
+            }
+            _ => None,
+        }
     }
 
     /// Keeps a warning until the move ends, because it concerns the jobs that have moved in the meantime.
@@ -417,7 +486,8 @@ impl Mover {
         let prefix = match &self.spec.data {
             MovedData::Jobs { prefix } => format!("{prefix}:"),
             MovedData::Keys { patterns } => {
-                let pattern = patterns.first().map_or("", String::as_str);
+                let first = patterns.first().or(self.spec.emptied.first());
+                let pattern = first.map_or("", String::as_str);
                 pattern
                     .split(['*', '?', '[', '\\'])
                     .next()

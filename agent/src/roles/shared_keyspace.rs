@@ -6,13 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Keyspace};
+use cabloy_crds::agent_config::Keyspace;
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
 
 use futures::future::join_all;
 
+use super::foreign_keys::Arrival;
+use super::transfer::server::OpenServer;
 use crate::circuit_breaker::OptionalTask;
+use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
@@ -56,7 +59,7 @@ impl Duty for OwnerWatch {
 
         let mut renewals = Vec::new();
         for (login, (server, keyspaces)) in &logins {
-            renewals.push(self.renew_entries(login, server, keyspaces, &loaded.file));
+            renewals.push(self.renew_entries(login, server, keyspaces, loaded));
         }
         let renewals = join_all(renewals).await;
 
@@ -107,7 +110,7 @@ impl OwnerWatch {
         login: &str,
         server: &Server,
         keyspaces: &[&Keyspace],
-        file: &AgentFile,
+        loaded: &LoadedConfig,
     ) -> Option<Vec<Option<Owners>>> {
         let mut connection = self
             .connections
@@ -118,6 +121,16 @@ impl OwnerWatch {
             .await
             .map_err(|error| classify(&error))
             .or_log("read the clock of a keyspace")??;
+        // Without a finding, the first entry would make foreign keys look like ours.
+        for arrival in Arrival::all_at(&server.address(), loaded) {
+            let to = OpenServer {
+                master: server.clone(),
+                connection: connection.clone(),
+            };
+            arrival.record(&to).await.or_log("examine a new server")?;
+        }
+
+        let file = &loaded.file;
         let mut all = Vec::new();
         for keyspace in keyspaces {
             all.push(Owners::renew(&mut connection, &keyspace.prefix, file, &self.pod, now).await);

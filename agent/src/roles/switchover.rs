@@ -22,12 +22,15 @@ use std::time::Duration;
 use cabloy_crds::switchover::{Location, Switchover, SwitchoverProgress};
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 
+use super::foreign_keys::Arrival;
 use super::transfer::server::{Error, OpenServer};
 use super::transfer::wait_reason::WaitReason;
 use crate::config::files::LoadedConfig;
+use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::redis::Server;
 use crate::redis::role_connections::RoleConnections;
@@ -82,8 +85,27 @@ pub(crate) async fn carry_out_switchovers(pod: Arc<Pod>, board: SwitchoverBoard)
 async fn take_part(pod: Arc<Pod>, spec: watch::Receiver<Switchover>, board: SwitchoverBoard) {
     tokio::join!(
         Box::pin(watcher::watch(&pod, spec.clone(), &board)),
+        Box::pin(record_arrival(&pod, spec.clone())),
         Box::pin(mover::move_when_permitted(&pod, spec))
     );
+}
+
+/// Examines the new server before the permit. If the operator gives the switchover up, the app writes there at once.
+async fn record_arrival(pod: &Pod, specs: watch::Receiver<Switchover>) {
+    let connections = RoleConnections::default();
+    loop {
+        let spec = specs.borrow().clone();
+        let recorded = async {
+            let to = connect(pod, &connections, &spec.to).await?;
+            let loaded = loaded(pod)?;
+            let arrival = Arrival::of_switchover(&spec, &[], &loaded.file);
+            arrival.record(&to).await
+        };
+        if recorded.await.or_log("examine the new server").is_some() {
+            return;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 fn loaded(pod: &Pod) -> Result<Arc<LoadedConfig>, Error> {

@@ -60,6 +60,22 @@ pub struct Unverified {
     /// Whether the edit leaves this connection, and new pods would borrow it. Its failure does not stop the edit.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_borrowed: bool,
+    /// Keys and jobs that the edit brings to this server. The test fails if foreign keys are in their place.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incoming: Vec<IncomingKeys>,
+}
+
+/// Keys or jobs of one client that come from another server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct IncomingKeys {
+    /// Server that has them now.
+    pub from: RedisClient,
+    /// Start of the keys.
+    pub prefix: String,
+    /// See [`RoleMove::other_prefixes`](super::role_move::RoleMove::other_prefixes).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_prefixes: Vec<String>,
 }
 
 /// What waits until a connection is verified.

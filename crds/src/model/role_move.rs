@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::redis_client::RedisClient;
@@ -32,15 +33,65 @@ pub struct RoleMove {
     /// the operator ends the move at an error, unless an agent has found jobs there. Agents take nothing from it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
-    /// Whether it takes the place of a switchover. Nobody has asked for it, so it ends at an error.
+    /// Whether it copies keys without `move: Copy`. Then it ends if the old server is dead or refuses the agents.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_optional: bool,
-    /// Prefixes of the caches that this switchover would have emptied on the new server.
+    /// Prefixes of the caches of the database, which start empty on the new server.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub emptied: Vec<String>,
+    /// Prefixes of other data that overlap those of the move. It never takes their keys for outdated, and does not copy
+    /// those that lie within its own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_prefixes: Vec<String>,
     /// How we know that the data belongs to the app.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ownership: Ownership,
+}
+
+impl RoleMove {
+    /// Returns the prefixes whose keys are copied.
+    #[must_use]
+    pub fn copied_prefixes(&self) -> Vec<String> {
+        match &self.data {
+            MovedData::Keys { patterns } => patterns.iter().map(|text| prefix_of(text)).collect(),
+            MovedData::Jobs { .. } | MovedData::Messages { .. } => Vec::new(),
+        }
+    }
+
+    /// Returns all prefixes whose keys the move may change on the new server.
+    #[must_use]
+    pub fn prefixes(&self) -> Vec<String> {
+        match &self.data {
+            MovedData::Jobs { prefix } => vec![format!("{prefix}:")],
+            MovedData::Keys { .. } => [self.copied_prefixes(), self.emptied.clone()].concat(),
+            MovedData::Messages { .. } => Vec::new(),
+        }
+    }
+}
+
+/// Returns the pattern of all keys with this prefix.
+fn pattern_of(prefix: &str) -> String {
+    let mut pattern = String::new();
+    for character in prefix.chars() {
+        if "*?[]\\^".contains(character) {
+            pattern.push('\\');
+        }
+        pattern.push(character);
+    }
+    pattern + "*"
+}
+
+fn prefix_of(pattern: &str) -> String {
+    let mut prefix = String::new();
+    let mut characters = pattern.chars();
+    while let Some(character) = characters.next() {
+        match character {
+            '*' => break,
+            '\\' => prefix.extend(characters.next()),
+            plain => prefix.push(plain),
+        }
+    }
+    prefix
 }
 
 /// How we know that the data on an old server belongs to the app.
@@ -75,7 +126,7 @@ pub enum MoveEnd {
     Verified,
     /// A person has abandoned the move.
     Abandoned,
-    /// The field `move` of the role leaves the data there.
+    /// The field `move` of the role leaves the data there, or nothing can copy it.
     NotWanted,
     /// No pod has worked with the server.
     NeverUsed,
@@ -100,6 +151,16 @@ pub enum MovedData {
         /// Channel of the app.
         channel: String,
     },
+}
+
+impl MovedData {
+    /// Returns the keys with these prefixes.
+    #[must_use]
+    pub fn keys(prefixes: &[String]) -> Self {
+        Self::Keys {
+            patterns: prefixes.iter().map(|prefix| pattern_of(prefix)).collect(),
+        }
+    }
 }
 
 /// Progress of a [`RoleMove`] from the view of the agent that carries it out.
@@ -154,6 +215,8 @@ pub struct MoveDetails {
     pub warning: Option<String>,
     /// Why the agent does not take the data without a person.
     pub doubt: Option<Doubt>,
+    /// Time from which the old server counts as dead or refusing. Absent unless that server causes the error.
+    pub old_server_lost_at: Option<Timestamp>,
 }
 
 /// Reason why it may be wrong to take the data from the old server. Each has its own advice.
@@ -173,7 +236,7 @@ pub enum Doubt {
     UndeclaredPrefix,
     /// Another installation uses the same keys on the old server.
     SharedOldServer,
-    /// Another installation uses the same keys on the new server.
+    /// Another installation uses the same keys on the new server, or keys there lack our marker.
     SharedNewServer,
     /// A later release has reported it.
     #[serde(other)]
@@ -183,6 +246,13 @@ pub enum Doubt {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_prefix_with_special_characters_survives_its_pattern() {
+        let prefix = r"io[1]*\:";
+        assert_eq!(pattern_of(prefix), r"io\[1\]\*\\:*");
+        assert_eq!(prefix_of(&pattern_of(prefix)), prefix);
+    }
 
     #[test]
     fn a_move_ends_when_it_is_done_and_one_of_jobs_only_after_a_final_search() {

@@ -206,14 +206,6 @@ impl Switchover {
         roles
     }
 
-    /// Returns whether release 0.3.0 may have moved this data away from the new server. It wrote no
-    /// [`ActiveServer::since`]. Its only marker is the same on both servers and in their backups, so no agent can prove
-    /// that the keys there are outdated.
-    #[must_use]
-    pub fn may_return_to_unmarked_server(&self) -> bool {
-        self.data_since == 0
-    }
-
     /// Returns whether the client with this name takes part.
     #[must_use]
     pub fn has_client(&self, name: &str) -> bool {

@@ -430,7 +430,7 @@ pub struct Role {
     )]
     pub key_prefix: Option<String>,
     /// What happens to the data of the role when you edit its server. Default: jobs move, caches of the
-    /// database start empty, and other keys are copied. In a generic app, only jobs move.
+    /// database start empty, and other keys are copied. In a generic app, they need `keyPrefix` for that.
     #[serde(default, rename = "move", skip_serializing_if = "Option::is_none")]
     pub data_move: Option<DataMove>,
 }

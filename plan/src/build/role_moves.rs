@@ -6,6 +6,7 @@
 //!
 //! Jobs always move in this way. Keys and messages do so only if there can be no switchover.
 
+mod keys;
 mod notices;
 
 use std::{collections::BTreeMap, mem::discriminant};
@@ -15,14 +16,17 @@ use cabloy_crds::{
     master_sets::unix_time,
     names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
     redis_edit::{Blocks, RoleConnection},
+    role_contents::SUMMER_ROLE,
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
 };
 
+use self::keys::AppKeys;
+pub(crate) use self::keys::incoming_keys;
 pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
 use super::Switchovers;
 use crate::{
-    boot_connections::server_for_role,
+    boot_connections::{boot_file, server_for_role},
     observed::ObservedState,
     pod::AgentPod,
     validate::{ResolvedRole, RoleData, ValidatedCluster},
@@ -41,13 +45,28 @@ pub struct RoleMoves {
     pub switchovers: Switchovers,
 }
 
+/// Connections of each boot `ConfigMap` in use, and whether any of its pods has ever been ready.
+type Boots = [(Vec<RoleConnection>, bool)];
+
 /// Redis server that pods use for a role.
+#[derive(Clone)]
 struct UsedServer {
     client: RedisClient,
     /// Whether any of these pods has ever been ready.
     was_ready: bool,
     /// Whether an edit has named it, and no agent has connected.
     is_unverified: bool,
+}
+
+impl UsedServer {
+    /// Returns the server of a switchover that was given up. Its last pod may be gone, and others have borrowed it since.
+    fn borrowed(client: &RedisClient) -> Self {
+        Self {
+            client: client.clone(),
+            was_ready: true,
+            is_unverified: false,
+        }
+    }
 }
 
 /// Returns the moves for the next `leader.json`.
@@ -61,12 +80,7 @@ pub(super) fn plan(
         Some(file) if has_agents => file.moves.as_slice(),
         _ => &[],
     };
-    let ready = observed.used_boots();
-    let boots: Vec<_> = observed
-        .connections(ready.keys().copied())
-        .into_iter()
-        .map(|(boot, connections)| (connections, ready[boot]))
-        .collect();
+    let boots = boots(observed);
 
     let mut open = Vec::new();
     let mut ended = Vec::new();
@@ -76,37 +90,18 @@ pub(super) fn plan(
         .fold(switchovers.state.last_id, u64::max)
         + 1;
     let mut next_id = first_free_id.max(unix_time(observed.at));
-    let optional = optional_data(validated, &switchovers, before);
-    for role_data in validated.role_data.iter().chain(&optional) {
-        let role = validated.role(&role_data.role);
-        let Some(to) = role.and_then(|role| role.clients().first()) else {
-            continue;
-        };
-        // Without agents nothing moves, and the status only names the data that stays behind. Messages are not stored.
-        if !has_agents && matches!(role_data.data, MovedData::Messages { .. }) {
-            continue;
-        }
-        let name = canonical_role(&role_data.role, &role_data.data);
-        let has_switchover = switchovers.state.active.contains_key(name)
-            || switchovers.has_role(&role_data.role, &to.server());
-        if has_switchover && name != QUEUE_ROLE {
-            continue;
-        }
-        let mut used = used_servers(validated, &boots, name);
-        if let Some(client) = switchovers.given_up.get(name) {
-            // The last pod with this server may be gone. Others have borrowed it since.
-            used.push(UsedServer {
-                client: client.clone(),
-                was_ready: true,
-                is_unverified: false,
-            });
-        }
-        for mut role_move in moves_to(to, role_data, &used, observed, before, &mut next_id) {
-            role_move.is_optional = optional.contains(role_data);
-            if matches!(role_move.data, MovedData::Keys { .. })
-                && let Some(caches) = switchovers.caches.remove(&to.server())
-            {
-                role_move.emptied = caches;
+    let keys = AppKeys::new(validated, &boots).without_switchovers(&switchovers);
+    let mut all_data = jobs_and_messages(validated, &boots, &switchovers);
+    if has_agents {
+        all_data.extend(keys.roles());
+    }
+    for (role_data, to, used) in &all_data {
+        for mut role_move in moves_to(to, role_data, used, observed, before, &mut next_id) {
+            if matches!(role_move.data, MovedData::Keys { .. }) {
+                keys.describe(&mut role_move);
+                if role_move.prefixes().is_empty() {
+                    continue;
+                }
             }
             if validated
                 .requests
@@ -153,29 +148,54 @@ fn is_same(one: &RoleMove, other: &RoleMove) -> bool {
     one.id == other.id && one.to.server() == other.to.server()
 }
 
-/// Returns the sign-ins that are copied in place of a switchover. A role that has the field `move` decides for itself.
-fn optional_data(
-    validated: &ValidatedCluster,
-    switchovers: &Switchovers,
-    before: &[RoleMove],
-) -> Vec<RoleData> {
-    let open = before
-        .iter()
-        .filter(|open| open.is_optional)
-        .map(|open| RoleData {
-            role: open.role.clone(),
-            data: open.data.clone(),
-            ownership: Ownership::Declared,
-        });
-    let mut optional: Vec<RoleData> = Vec::new();
-    for data in switchovers.sign_ins.iter().cloned().chain(open) {
-        let written = validated.spec.redis.roles.get(&data.role);
-        let has_move = written.is_some_and(|role| role.data_move.is_some());
-        if !has_move && optional.iter().all(|known| known.role != data.role) {
-            optional.push(data);
+fn boots(observed: &ObservedState) -> Vec<(Vec<RoleConnection>, bool)> {
+    let ready = observed.used_boots();
+    let mut boots = Vec::new();
+    for (boot, mut connections) in observed.connections(ready.keys().copied()) {
+        // Unless the resource lists `summer`, CabloyJS 4 has it on the server of this role.
+        let settings = observed.config_maps.get(boot).and_then(boot_file);
+        let default_role = settings.and_then(|settings| settings.default_role);
+        let of_role = |role: &str| connections.iter().find(|listed| listed.role == role);
+        if of_role(SUMMER_ROLE).is_none()
+            && let Some(default) = default_role.as_deref().and_then(of_role)
+        {
+            connections.push(RoleConnection {
+                role: SUMMER_ROLE.to_owned(),
+                client: default.client.clone(),
+            });
         }
+        boots.push((connections, ready[boot]));
     }
-    optional
+    boots
+}
+
+/// Returns the jobs and messages that may move, each with its server and the servers in use.
+fn jobs_and_messages(
+    validated: &ValidatedCluster,
+    boots: &Boots,
+    switchovers: &Switchovers,
+) -> Vec<(RoleData, RedisClient, Vec<UsedServer>)> {
+    let mut all = Vec::new();
+    for role_data in &validated.role_data {
+        let role = validated.role(&role_data.role);
+        let Some(to) = role.and_then(|role| role.clients().first()) else {
+            continue;
+        };
+        // Without agents nothing moves, and the status only names the data that stays behind. Messages are not stored.
+        if validated.agent.is_none() && matches!(role_data.data, MovedData::Messages { .. }) {
+            continue;
+        }
+        let name = canonical_role(&role_data.role, &role_data.data);
+        let has_switchover = switchovers.state.active.contains_key(name)
+            || switchovers.has_role(&role_data.role, &to.server());
+        if has_switchover && name != QUEUE_ROLE {
+            continue;
+        }
+        let mut used = used_servers(validated, boots, name);
+        used.extend(switchovers.given_up.get(name).map(UsedServer::borrowed));
+        all.push((role_data.clone(), to.clone(), used));
+    }
+    all
 }
 
 /// Returns all moves of a role's data to the server `to`.
@@ -223,6 +243,7 @@ fn moves_to(
             unused: (is_trial || *is_unverified) && !was_ready,
             is_optional: false,
             emptied: Vec::new(),
+            other_prefixes: Vec::new(),
             ownership: *ownership,
         });
         *next_id += 1;
@@ -258,11 +279,7 @@ fn canonical_role<'a>(role: &'a str, data: &MovedData) -> &'a str {
 }
 
 /// Returns the servers that pods use or will use for a role, without those that have kept all their pods unready.
-fn used_servers(
-    validated: &ValidatedCluster,
-    boots: &[(Vec<RoleConnection>, bool)],
-    role: &str,
-) -> Vec<UsedServer> {
+fn used_servers(validated: &ValidatedCluster, boots: &Boots, role: &str) -> Vec<UsedServer> {
     let mut used: Vec<UsedServer> = Vec::new();
     for (connections, was_ready) in boots {
         let Some(client) = server_for_role(connections, role, validated.app.framework) else {
@@ -318,11 +335,12 @@ pub fn pods_on_old_server<'a>(
         .collect()
 }
 
-/// Returns the servers that roles have left in their last edits, unless a move from them is open.
+/// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
+/// been abandoned.
 fn former_servers(
     validated: &ValidatedCluster,
     observed: &ObservedState,
-    boots: &[(Vec<RoleConnection>, bool)],
+    boots: &Boots,
     open: &[RoleMove],
     ended: &[RoleMove],
 ) -> Vec<FormerServer> {
@@ -350,25 +368,30 @@ fn former_servers(
             .filter(|server| server.role == *name && server.to == to)
             .map(|server| (server.from.clone(), server.end))
             .collect();
-        let used = used_servers(validated, boots, name)
-            .into_iter()
-            .map(|used| used.client.server());
         let moving = file
             .iter()
             .flat_map(|file| &file.moves)
             .filter(is_for_role)
-            .map(|known| known.from.server());
-        ends.extend(used.chain(moving).map(|from| (from, MoveEnd::NotWanted)));
-        for finished in ended.iter().filter(is_for_role) {
-            ends.insert(finished.from.server(), end_of(finished, observed));
+            .map(|known| (known.from.server(), MoveEnd::NotWanted));
+        let finished = ended
+            .iter()
+            .filter(is_for_role)
+            .map(|finished| (finished.from.server(), end_of(finished, observed)));
+        for used in used_servers(validated, boots, name) {
+            ends.insert(used.client.server(), MoveEnd::NotWanted);
+        }
+        // Keys and jobs of one role end at different times. If either has stayed behind, the other must not hide that.
+        for (from, end) in moving.chain(finished) {
+            let known = ends.entry(from).or_insert(end);
+            if *known != MoveEnd::Abandoned {
+                *known = end;
+            }
         }
 
-        ends.retain(|from, _| {
-            *from != to
-                && !open
-                    .iter()
-                    .filter(is_for_role)
-                    .any(|open| open.from.server() == *from)
+        ends.retain(|from, end| {
+            let mut open = open.iter().filter(is_for_role);
+            let is_open = open.any(|open| open.from.server() == *from);
+            *from != to && (!is_open || *end == MoveEnd::Abandoned)
         });
         former.extend(ends.into_iter().map(|(from, end)| FormerServer {
             role: name.clone(),
@@ -404,11 +427,17 @@ fn has_ended(validated: &ValidatedCluster, observed: &ObservedState, role_move: 
         let has_nothing = progress.done || (progress.error.is_some() && progress.left == 0);
         (progress.is_verified(&role_move.data) && !awaits_leader)
             || (role_move.unused && has_nothing)
-            || (role_move.is_optional && progress.error.is_some())
+            || (role_move.is_optional && has_lost_old_server(progress, observed))
     };
     matches!(role_move.data, MovedData::Messages { .. })
         || validated.requests.abandoned_moves.contains(&id)
         || progress(observed, role_move).is_some_and(is_finished)
+}
+
+fn has_lost_old_server(progress: &RoleMoveProgress, observed: &ObservedState) -> bool {
+    let details = progress.details.as_ref();
+    let lost_at = details.and_then(|details| details.old_server_lost_at);
+    progress.error.is_some() && lost_at.is_some_and(|lost_at| lost_at <= observed.at)
 }
 
 /// Returns whether the leader is ready, and its pod still runs. The last answer of one that has ended counts a little

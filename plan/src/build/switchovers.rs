@@ -29,16 +29,13 @@ use cabloy_crds::{
     },
 };
 
+pub(super) use self::keys::switched_client;
 pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
 use super::role_moves::MoveNotice;
-use crate::{
-    boot_connections::BootClients,
-    observed::ObservedState,
-    validate::{RoleData, ValidatedCluster},
-};
+use crate::{boot_connections::BootClients, observed::ObservedState, validate::ValidatedCluster};
 
 /// Result of this step.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -49,10 +46,6 @@ pub struct Switchovers {
     pub inexact: BTreeMap<String, Obstacle>,
     /// Servers that were active until now, by client, and whose switchover was given up. They still have the data.
     pub(super) given_up: BTreeMap<String, RedisClient>,
-    /// Sign-ins whose switchover was just given up, because new pods cannot use their server.
-    pub(super) sign_ins: Vec<RoleData>,
-    /// Prefixes of the caches that these switchovers would have emptied, by the new server.
-    pub(super) caches: BTreeMap<String, Vec<String>>,
     /// Servers whose Secrets new pods need beside their own.
     pub(super) borrowed: Vec<RedisClient>,
     pub(super) notices: Vec<MoveNotice>,
@@ -167,7 +160,7 @@ impl Planner<'_> {
         let file = self.observed.agent_file.iter();
         let has_move = file
             .flat_map(|file| &file.moves)
-            .any(|open| !matches!(open.data, MovedData::Jobs { .. }));
+            .any(|open| !open.unused && !matches!(open.data, MovedData::Jobs { .. }));
 
         // If the edit restarts no pod, the same switchover would start again and again.
         let has_had_switchover = state.last_id > 0 || !state.given_up.is_empty();
@@ -251,14 +244,9 @@ impl Planner<'_> {
         obstacles
     }
 
-    /// Lets the edit go on as a plain rollout, which empties the caches and copies the sign-ins as far as it can.
+    /// Lets the edit go on as a plain rollout, in which moves copy the keys as far as they can.
     fn fall_back_to_rollout(&mut self, register: &Register, reason: &str) {
         let clients = self.switched_clients(register);
-        let sign_ins = self.sign_ins(&clients);
-        self.next.sign_ins.extend(sign_ins);
-        let caches = clients.iter().filter_map(|client| client.emptied.clone());
-        let of_server = self.next.caches.entry(register.to.server.clone());
-        of_server.or_default().extend(caches);
         let notice = notices::plain_rollout(register, &clients, reason);
         self.next.state.given_up.push(GivenUpSwitchover {
             to: register.to.server.clone(),

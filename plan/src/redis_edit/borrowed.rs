@@ -84,6 +84,7 @@ fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unve
             blocks: Blocks::Edit,
             withdrawn: false,
             is_borrowed: true,
+            incoming: Vec::new(),
         };
         entries.entry(active.location.id.clone()).or_insert(entry);
     }

@@ -2,20 +2,13 @@
 
 use cabloy_crds::{
     agent_config::Keyspace,
-    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
+    names::{BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
     resource::{App, CabloyClusterSpec, DataMove, Framework},
+    role_contents::usual_prefix,
     role_move::{MovedData, Ownership},
 };
 
-use super::{ResolvedRole, ValidationError, guard::escape, roles::has_one_connection};
-
-/// Redis clients of a Vona app whose keys start with the names of client and app.
-///
-/// `worker` is missing, because its keys describe running processes.
-const VONA_PREFIXED: &[&str] = &["cache", DEFAULT_CONNECTION, "io", "model", "summer"];
-
-/// Redis clients of a `CabloyJS` 4 app whose keys start with the names of client and app.
-const CABLOY4_PREFIXED: &[&str] = &["auth", "cache", "io"];
+use super::{ResolvedRole, ValidationError, roles::has_one_connection};
 
 /// Data that moves with a role.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,20 +21,8 @@ pub struct RoleData {
     pub ownership: Ownership,
 }
 
-impl RoleData {
-    /// Returns the keys of a role that have this prefix.
-    pub(crate) fn keys(role: &str, prefix: &str) -> Self {
-        Self {
-            role: role.to_owned(),
-            data: MovedData::Keys {
-                patterns: vec![escape(prefix) + "*"],
-            },
-            ownership: Ownership::Declared,
-        }
-    }
-}
-
-/// Returns the data that moves when somebody edits the server of a role.
+/// Returns the jobs and messages that move when somebody edits the server of a role. Keys belong to clients, and
+/// `build/role_moves/keys.rs` finds them.
 pub(super) fn resolve(
     spec: &CabloyClusterSpec,
     app_name: &str,
@@ -64,22 +45,16 @@ pub(super) fn resolve(
         {
             moved.push(entry(MovedData::Jobs { prefix }, ownership));
         }
-        let mut add = |data| moved.push(entry(data, Ownership::Declared));
         if serves_as(app, name, BROADCAST_ROLE) {
-            add(MovedData::Messages {
-                channel: format!("broadcast_{app_name}:"),
-            });
+            let channel = format!("broadcast_{app_name}:");
+            moved.push(entry(MovedData::Messages { channel }, Ownership::Declared));
         }
-        if wanted == Some(DataMove::Copy) {
-            match key_prefixes(app, app_name, role) {
-                Ok(prefixes) => add(MovedData::Keys {
-                    patterns: prefixes.iter().map(|prefix| escape(prefix) + "*").collect(),
-                }),
-                Err(message) => errors.push(ValidationError::invalid(
-                    format!("redis.roles.{name}.move"),
-                    message,
-                )),
-            }
+        if wanted == Some(DataMove::Copy) && key_prefix(app, app_name, role).is_none() {
+            errors.push(ValidationError::invalid(
+                format!("redis.roles.{name}.move"),
+                "Copy needs keyPrefix, which tells the keys of this role from others: add it, or \
+                 remove move",
+            ));
         }
     }
     moved
@@ -101,12 +76,7 @@ pub(super) fn keyspaces(
         if role.name == REDLOCK_ROLE {
             prefixes.push(format!("{KEY_PREFIX}{{{cluster}}}:"));
         } else {
-            prefixes.extend(
-                key_prefixes(&spec.app, app_name, role)
-                    .unwrap_or_default()
-                    .into_iter()
-                    .take(1),
-            );
+            prefixes.extend(key_prefix(&spec.app, app_name, role));
         }
         prefixes.into_iter().map(|prefix| Keyspace {
             role: role.name.clone(),
@@ -125,7 +95,7 @@ fn serves_as(app: &App, name: &str, role: &str) -> bool {
 }
 
 /// Returns the prefix of the app's queues if they are in role `name`.
-fn queue_prefix(
+pub(super) fn queue_prefix(
     spec: &CabloyClusterSpec,
     app_name: &str,
     roles: &[ResolvedRole],
@@ -148,37 +118,14 @@ fn queue_prefix(
     }
 }
 
-/// Returns the prefixes of all keys of a role, or the reason why they are unknown.
-fn key_prefixes(
-    app: &App,
-    app_name: &str,
-    role: &ResolvedRole,
-) -> Result<Vec<String>, &'static str> {
-    let name = role.name.as_str();
-    let written = role
-        .clients()
-        .iter()
-        .find_map(|client| client.key_prefix.as_ref());
-    let clients = match app.framework {
-        Framework::Cabloy4 => CABLOY4_PREFIXED,
-        Framework::Vona => VONA_PREFIXED,
-        Framework::Generic => &[],
-    };
-    let prefixes: Vec<String> = match written {
-        Some(written) => vec![written.clone()],
-        None => clients
-            .iter()
-            .filter(|client| has_one_connection(app) || **client == name)
-            .map(|client| format!("{client}_{app_name}:"))
-            .collect(),
-    };
-    if prefixes.is_empty() || prefixes.iter().any(String::is_empty) {
-        return Err(
-            "Copy needs keyPrefix, which tells the keys of this role from others: add it, or \
-             remove move",
-        );
+/// Returns the prefix of a role's keys. The only connection of Vona has several, and that of the sign-ins stands for all.
+fn key_prefix(app: &App, app_name: &str, role: &ResolvedRole) -> Option<String> {
+    let mut clients = role.clients().iter();
+    match clients.find_map(|client| client.key_prefix.clone()) {
+        Some(written) => Some(written).filter(|written| !written.is_empty()),
+        None if has_one_connection(app) => usual_prefix(app.framework, app_name, CACHE_ROLE),
+        None => usual_prefix(app.framework, app_name, &role.name),
     }
-    Ok(prefixes)
 }
 
 #[cfg(test)]
@@ -211,19 +158,12 @@ mod tests {
     }
 
     #[test]
-    fn jobs_move_and_keys_only_if_asked_for() {
+    fn jobs_move_unless_the_resource_says_otherwise() {
         let messages = ("broadcast", "broadcast_shop:");
         let jobs = ("queue", "bull_shop:queue");
         assert_eq!(data(&json!({})), pairs(&[messages, jobs]));
-        let copied = json!({
-            "auth": { "move": "Copy" },
-            "io": { "move": "Copy", "keyPrefix": "io[1]:" },
-            "queue": { "move": "None" },
-        });
-        assert_eq!(
-            data(&with_roles(&copied)),
-            pairs(&[("auth", "auth_shop:*"), messages, ("io", "io\\[1\\]:*")])
-        );
+        let stay = json!({ "queue": { "move": "None" } });
+        assert_eq!(data(&with_roles(&stay)), pairs(&[messages]));
         let generic = json!({ "app": { "name": "shop", "framework": "generic" } });
         assert_eq!(data(&generic), pairs(&[]));
     }
@@ -234,8 +174,7 @@ mod tests {
             "app": { "name": "shop", "framework": "vona" },
             "redis": { "host": "redis", "roles": { "default": { "move": "Copy" } } },
         });
-        let keys = "cache_shop:* default_shop:* io_shop:* model_shop:* summer_shop:*";
-        let all = ["bull_shop:queue", "broadcast_shop:", keys].map(|data| ("default", data));
+        let all = ["bull_shop:queue", "broadcast_shop:"].map(|data| ("default", data));
         assert_eq!(data(&vona), pairs(&all));
     }
 

@@ -55,6 +55,15 @@ fn set(server: &Redis, key: &str, value: &str) {
     let () = server.run(&["SET", key, value]);
 }
 
+/// Gives a server the marker that a backup of the app has.
+fn mark_as_backup(server: &Redis) {
+    let id = cabloy_crds::digest::hex(&[b"shop"], 8);
+    let owner = json!({"cluster": "prod/shop", "id": id, "pod": "web", "since": 1, "at": 1});
+    let owners = "cache_shop:cabloy-agent:users";
+    let field = format!("prod/shop {id}");
+    let () = server.run(&["HSET", owners, &field, &owner.to_string()]);
+}
+
 fn is_permitted(shop: &Shop) -> bool {
     let open = shop.open();
     open.is_some_and(|open| matches!(open.stage, Stage::Permitted(_)))
@@ -89,6 +98,7 @@ async fn an_edit_gives_no_wrong_result_and_copies_only_the_keys_of_the_app() -> 
     for key in ["cache_shop:restored", "summer_shop:row", "cache_blog:eve"] {
         set(&new, key, "from before");
     }
+    mark_as_backup(&new);
 
     let mut shop = rolled_out(&old, &new).await?;
     assert_eq!(get(&new, "io_shop:count"), None, "new pods borrow");
@@ -124,6 +134,7 @@ async fn an_edit_gives_no_wrong_result_and_copies_only_the_keys_of_the_app() -> 
 async fn without_a_switchover_the_same_edit_gives_wrong_results() -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
     set(&new, "cache_shop:from-before", "token");
+    mark_as_backup(&new);
     let mut shop = Shop::new(&at(&old))?;
     shop.spec["app"]["sharedWith"] = json!(["other"]);
     start(&mut shop).await?;

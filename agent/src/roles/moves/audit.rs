@@ -11,6 +11,7 @@ use super::Mover;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
 use crate::roles::transfer::AGENT_INFIX;
+use crate::roles::transfer::keys::has_prefix;
 use crate::roles::transfer::server::{Error, OpenServer, command};
 
 /// Number of keys that are read at the same time.
@@ -137,8 +138,8 @@ impl Audit {
 pub(super) enum Subject<'a> {
     /// Start of the queues' keys, and their version.
     Jobs(&'a str, BullMqVersion),
-    /// New server, and its hash of the copied keys.
-    Copies(&'a OpenServer, &'a str),
+    /// New server, its hash of the copied keys, and the prefixes of other data.
+    Copies(&'a OpenServer, &'a str, &'a [String]),
 }
 
 impl Mover {
@@ -163,7 +164,10 @@ impl Mover {
                             Subject::Jobs(root, version) => {
                                 classify_queue_key(from, root, version, &key).await
                             }
-                            Subject::Copies(to, copied) => {
+                            Subject::Copies(.., others) if has_prefix(&key, others) => {
+                                Ok(KeyClass::Ignorable)
+                            }
+                            Subject::Copies(to, copied, _) => {
                                 classify_copied_key(from, to, copied, &key).await
                             }
                         };

@@ -8,9 +8,10 @@ use super::ownership::OwnershipCheck;
 use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
-use crate::roles::transfer::keys::{Keys, printable};
+use crate::roles::transfer::keys::{Keys, has_prefix, is_agents, printable};
+use crate::roles::transfer::lineage_marker::LineageMarker;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
-use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
+use crate::roles::transfer::{RETENTION, millis};
 
 /// Maximum number of keys in one command.
 const BATCH: usize = 100;
@@ -31,7 +32,13 @@ return redis.call('HINCRBY', state, 'moved', new and is_first and 1 or 0)";
 
 impl Mover {
     /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
+    /// The end of the rollout starts the mover again, so it also removes what has missed the changes of old pods.
     pub(super) async fn empty_caches(&mut self, to: &OpenServer) -> Result<(), Error> {
+        if !self.caches.is_empty() && to.query(&command("EXISTS", self.key("copied"))).await? {
+            // With `move: Copy`, the copies follow those changes.
+            let copied = self.spec.copied_prefixes();
+            self.caches.retain(|cache| !copied.contains(cache));
+        }
         while let Some(prefix) = self.caches.last().cloned() {
             let mut found = Keys::new(to, &prefix);
             while let Some(keys) = found.next().await? {
@@ -58,7 +65,12 @@ impl Mover {
         if let OwnershipCheck::NothingToMove(round) = self.check_ownership(from, to, None).await? {
             return self.remove_marker_if_done(to, round).await;
         }
+        self.empty_caches(to).await?;
         self.write_originals_marker(from, to).await?;
+        if self.record_outdated_keys(from, to).await? {
+            // A user who has signed out must not wait for the copy.
+            self.delete_copies(from, to).await?;
+        }
         let mut uncopied = None;
         for pattern in patterns {
             uncopied = uncopied.or(self.copy_all(from, to, pattern).await?);
@@ -76,11 +88,29 @@ impl Mover {
             )));
         }
         let copied = self.key("copied");
+        let skipped = self.skipped_prefixes();
         let audit = self
-            .audit(from, patterns, Subject::Copies(to, &copied))
+            .audit(from, patterns, Subject::Copies(to, &copied, &skipped))
             .await?;
         let round = self.conclude(&audit, from)?;
+        if round == Round::Done {
+            match self.leave(from, to).await {
+                // Without the marker, a return keeps the outdated keys.
+                Err(error @ (Error::Refused(..) | Error::CommandDenied(..))) => {
+                    tracing::warn!(%error, "cannot mark the old server as left");
+                }
+                left => left?,
+            }
+        }
         self.remove_marker_if_done(to, round).await
+    }
+
+    /// Returns the prefixes of other data within the copied ones, such as the jobs under the app's `keyPrefix`.
+    fn skipped_prefixes(&self) -> Vec<String> {
+        let copied = self.spec.copied_prefixes();
+        let mut others = self.spec.other_prefixes.clone();
+        others.retain(|other| !copied.iter().any(|own| own.starts_with(other)));
+        others
     }
 
     /// Writes a marker key to the old server before the first copy. If that server loses its data later, the marker is
@@ -94,7 +124,14 @@ impl Mover {
             return Ok(());
         }
         let mut write = script(WRITE_ORIGINALS_MARKER, &[self.key("originals")]);
-        match from.query(write.arg(millis(RETENTION))).await {
+        let written = async {
+            // The app may have come back here with `move: None`. A revert must not take its keys for outdated.
+            for prefix in self.spec.copied_prefixes() {
+                LineageMarker::mark_as_returned(from, &prefix).await?;
+            }
+            from.query(write.arg(millis(RETENTION))).await
+        };
+        match written.await {
             // Nobody deletes keys on a server that takes no writes.
             Err(error @ (Error::Refused(..) | Error::CommandDenied(..)))
                 if self.spec.is_optional =>
@@ -113,6 +150,7 @@ impl Mover {
         to: &OpenServer,
         pattern: &str,
     ) -> Result<Option<String>, Error> {
+        let skipped = self.skipped_prefixes();
         let mut uncopied = None;
         let mut scan = Scan::default();
         let mut is_last = false;
@@ -120,11 +158,12 @@ impl Mover {
             self.renew_lease().await?;
             let mut keys;
             (keys, is_last) = from.scan(&mut scan, pattern).await?;
-            keys.retain(|key| !String::from_utf8_lossy(key).contains(AGENT_INFIX));
+            keys.retain(|key| !is_agents(key) && !has_prefix(key, &skipped));
             while !keys.is_empty() {
                 self.renew_lease().await?;
                 let read = script(include_str!("read.lua"), &keys[..keys.len().min(BATCH)]);
                 let copies: Vec<Option<Vec<u8>>> = from.query(&read).await?;
+                self.details.old_server_lost_at = None;
                 let mut write = script(
                     include_str!("copy.lua"),
                     &[self.key("copied"), self.key("state")],
@@ -204,13 +243,18 @@ impl Mover {
 
     /// Deletes copies whose originals the app has deleted, such as the session of a user who logged out.
     async fn delete_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
+        // A replica takes no marker. But it loses the lineage with its data too.
+        let marker = match self.spec.copied_prefixes().first() {
+            Some(prefix) if self.is_old_server_read_only => LineageMarker::key(prefix),
+            Some(_) | None => self.key("originals"),
+        };
         let mut cursor = 0_u64;
         loop {
             self.renew_lease().await?;
             let mut scan = command("HSCAN", self.key("copied"));
             let copied: Vec<(Vec<u8>, Vec<u8>)>;
             (cursor, copied) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
-            let mut keys = vec![self.key("originals").into_bytes()];
+            let mut keys = vec![marker.clone().into_bytes()];
             keys.extend(copied.into_iter().map(|(key, _)| key));
             let gone: Vec<Vec<u8>> = from.query(&script(include_str!("gone.lua"), &keys)).await?;
             if !gone.is_empty() {

@@ -3,6 +3,7 @@
 //! Two environments of an app have the same keys. If they share a server, a move by one of them would take the jobs of
 //! the other. So a move waits for a person's confirmation while anything suggests a second owner.
 //! It also waits while workers take jobs on the old server: they may be those of an app that ignores the edit.
+//! And it waits while the new server has keys that are not provably ours.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -10,15 +11,15 @@ use std::time::Duration;
 
 use cabloy_crds::enums::Framework;
 use cabloy_crds::role_move::{Doubt, Ownership};
-use redis::{FromRedisValue, RedisResult};
+use redis::FromRedisValue;
 use tokio::time::sleep;
 
 use super::queues::Queues;
 use super::{Mover, Round};
 use crate::bullmq::events;
+use crate::roles::foreign_keys::Arrival;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
-use crate::roles::transfer::wait_reason::WaitReason;
 
 /// Minimum time for which an agent watches the old server. Agents of all releases send a heartbeat each second.
 const MIN_WATCH_TIME: Duration = Duration::from_millis(1_200);
@@ -54,14 +55,14 @@ impl Mover {
         to: &OpenServer,
         mut queues: Option<&mut Queues>,
     ) -> Result<OwnershipCheck, Error> {
-        let loaded = self
-            .pod
-            .loaded()
-            .ok_or(Error::Unable(WaitReason::NoConfiguration))?;
+        let loaded = self.loaded()?;
         let Some(installation) = &loaded.file.installation else {
             return Ok(OwnershipCheck::Passed);
         };
         if self.spec.ownership == Ownership::Confirmed {
+            Arrival::of_move(&self.spec, &loaded.file)
+                .accept(to)
+                .await?;
             return Ok(OwnershipCheck::Passed);
         }
 
@@ -95,6 +96,12 @@ impl Mover {
             return Ok(OwnershipCheck::NothingToMove(round));
         }
 
+        // A copy takes nothing away from a partner that has not moved yet.
+        let old_owner = if queues.is_some() {
+            old_owners.other_owner()
+        } else {
+            old_owners.active().next()
+        };
         let address = from.address();
         let doubt = if is_unused {
             let reason =
@@ -106,7 +113,7 @@ impl Mover {
                  queues.prefix"
             );
             Some((Doubt::UndeclaredPrefix, reason))
-        } else if let Some(other) = old_owners.other_owner() {
+        } else if let Some(other) = old_owner {
             let reason = format!("{other} uses the same keys on {address}");
             Some((Doubt::SharedOldServer, reason))
         } else if let Some(other) = new_owners.active().next() {
@@ -126,6 +133,16 @@ impl Mover {
                 Some((Doubt::HiddenClients, reason))
             }
             doubt => doubt,
+        };
+
+        // A confirmation answers all doubts, so the person must see this one too.
+        let arrival = Arrival::of_move(&self.spec, &loaded.file);
+        let doubt = match (doubt, arrival.objection(from, to).await?) {
+            (None, Some(foreign)) => Some((Doubt::SharedNewServer, foreign)),
+            (Some((doubt, reason)), Some(foreign)) if doubt != Doubt::SharedNewServer => {
+                Some((doubt, format!("{reason}, and {foreign}")))
+            }
+            (doubt, _) => doubt,
         };
 
         // Workers outrank each other doubt, because a confirmation would skip this search too.
@@ -216,13 +233,7 @@ async fn if_allowed<T: FromRedisValue + Default>(
     server: &OpenServer,
     command: &redis::Cmd,
 ) -> Result<T, Error> {
-    let answer: RedisResult<T> = command.query_async(&mut server.connection.clone()).await;
-    match answer {
-        Err(error) if matches!(error.code(), Some("NOPERM" | "ERR" | "WRONGTYPE")) => {
-            Ok(T::default())
-        }
-        answer => server.with_address(answer),
-    }
+    Ok(server.query_if_allowed(command).await?.unwrap_or_default())
 }
 
 /// Returns the address in a line of `CLIENT LIST` if it describes a worker of these queues.

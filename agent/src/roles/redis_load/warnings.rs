@@ -106,22 +106,17 @@ impl App {
             let data = if self.knows_queues && role == self.queue_role {
                 "Only its jobs move there, after the rollout"
             } else {
-                "It starts empty there"
+                "Without a keyPrefix, it starts empty there"
             };
             format!("First let the app read the role's settings from {BOOT_DIR}. {data}")
         } else {
             format!("Its {} {}", contents.name(), contents.transfer().effect())
         };
-        // Users then stay signed in even if there can be no switchover.
-        let more = match contents {
-            RoleContents::SignIns if self.framework != Framework::Generic => ", move: Copy",
-            _ => "",
-        };
 
         Warning {
             text: format!("give role {role} its own server. {effect}"),
             edit: Some(format!(
-                "redis: {{roles: {{{role}: {{host: NEW-SERVER{more}}}}}}}"
+                "redis: {{roles: {{{role}: {{host: NEW-SERVER}}}}}}"
             )),
         }
     }

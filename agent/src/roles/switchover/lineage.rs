@@ -1,29 +1,12 @@
 //! Decides whether keys on the new server are outdated ones of this app, or of unknown origin.
 //!
-//! After a revert, the new server has what the app left there, such as the session of a user who has signed out since.
-//! Those keys must go. But after a restore from a backup, the keys on the new server may be the only copy. Counting
-//! keys cannot tell the two apart, so each prefix has a marker:
-//!
-//! * On the server that the app uses, the marker is a random ID. It follows the data through each switchover. A server
-//!   that loses its data loses the marker too, and gets another ID.
-//! * On a server that the app has left, the marker is that ID and the server's address. A backup or a replica of the
-//!   server in use lacks the address.
+//! It compares the [`LineageMarker`]s of both servers, for each prefix that a switchover copies.
 
 use cabloy_crds::switchover::Switchover;
 
 use super::register;
-use crate::roles::transfer::AGENT_INFIX;
-use crate::roles::transfer::server::{Error, OpenServer, command, script};
-
-/// Returns the ID of the server in use. Each ID starts with the first argument, so a server to which the app has come
-/// without a copy gets a new one. Its marker from an earlier time says nothing about the servers that the app has used
-/// since. A full server lets a script continue after a write that needs no memory.
-const READ_OR_CREATE: &str = "local id = redis.call('GET', KEYS[1])
-if id and string.find(id, '^' .. ARGV[1] .. ':%x+$') then return id end
-id = ARGV[1] .. ':' .. ARGV[2]
-redis.call('UNLINK', KEYS[1]) redis.call('SET', KEYS[1], id) return id";
-
-const REPLACE: &str = "redis.call('UNLINK', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1])";
+use crate::roles::transfer::lineage_marker::{LineageMarker, Presence};
+use crate::roles::transfer::server::{Error, OpenServer};
 
 /// Origin of the keys that the new server has before the copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,12 +33,9 @@ impl Marker {
         from: &OpenServer,
         to: &OpenServer,
     ) -> Result<Self, Error> {
-        let key = format!("{prefix}{AGENT_INFIX}lineage");
-        let mut read = script(READ_OR_CREATE, &[&key]);
-        let new_id = uuid::Uuid::new_v4().simple().to_string();
-        let id: String = from.query(read.arg(spec.data_since).arg(new_id)).await?;
-        let found: Option<String> = to.query(&command("GET", &key)).await?;
-        let origin = if found == Some(of_left_server(&id, to)) {
+        let id = LineageMarker::read_or_create(from, prefix, &spec.data_since.to_string()).await?;
+        let left = LineageMarker::id_if(to, prefix, Presence::Left).await?;
+        let origin = if left.as_ref() == Some(&id) {
             Origin::Outdated
         } else {
             Origin::Unknown
@@ -63,15 +43,11 @@ impl Marker {
         tracing::debug!(prefix, ?origin, "has read the markers of a prefix");
         Ok(Self {
             prefix: prefix.to_owned(),
-            key,
+            key: LineageMarker::key(prefix),
             id,
             origin,
         })
     }
-}
-
-fn of_left_server(id: &str, server: &OpenServer) -> String {
-    format!("{id} {}", server.address())
 }
 
 /// Returns whether Bottleneck keeps running jobs or clients in this key. Outdated ones would falsify its count.
@@ -151,10 +127,8 @@ impl Lineage {
 
     /// Records on the old server that the app has left it. Call it only after the commit.
     pub(super) async fn mark_as_left(&self, from: &OpenServer) -> Result<(), Error> {
-        for Marker { key, id, .. } in self.markers() {
-            let mut write = script(REPLACE, &[key]);
-            from.query::<()>(write.arg(of_left_server(id, from)))
-                .await?;
+        for Marker { prefix, id, .. } in self.markers() {
+            LineageMarker::mark_as_left(from, prefix, id).await?;
         }
         Ok(())
     }

@@ -20,8 +20,10 @@ use crate::circuit_breaker::OptionalTask;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::redis::role_connections::RoleConnections;
+use crate::roles::foreign_keys::Arrival;
 use crate::roles::transfer::checks::write_marker;
 use crate::roles::transfer::keys::printable;
+use crate::roles::transfer::lineage_marker::LineageMarker;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
 use crate::roles::transfer::wait_reason::WaitReason;
 
@@ -142,7 +144,7 @@ async fn attempt(
         Err(error) = keep_renewing(&register) => return Err(error),
     };
     if let Some((lineage, from)) = lineage.zip(from.as_ref()) {
-        // Without the marker, a revert keeps the outdated keys and warns of them.
+        // Without the marker, a revert keeps the outdated keys.
         let marked = lineage.mark_as_left(from).await;
         marked.or_log("mark the old server as left");
     }
@@ -198,6 +200,9 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
 /// Commits without a copy. The new server is often a promoted replica, so all keys but the caches stay.
 async fn force(prefixes: &Prefixes, register: &Register) -> Result<(), Error> {
     empty_caches(register, &prefixes.emptied).await?;
+    for prefix in &prefixes.copied {
+        LineageMarker::mark_as_returned(&register.server, prefix).await?;
+    }
     register.force().await?;
     tracing::warn!("switched the app without the keys of the old server");
     Ok(())
@@ -211,8 +216,17 @@ async fn switch(
     from: &OpenServer,
     register: &Register,
 ) -> Result<Option<Lineage>, Error> {
-    if !spec.is_confirmed {
-        check_owners(pod, spec, from, &register.server).await?;
+    let to = &register.server;
+    let loaded = loaded(pod)?;
+    let arrival = Arrival::of_switchover(spec, &prefixes.copied, &loaded.file);
+    if spec.is_confirmed {
+        arrival.record(to).await?;
+        arrival.accept(to).await?;
+    } else {
+        check_owners(pod, spec, from, to).await?;
+        if let Some(reason) = arrival.objection(from, to).await? {
+            return Err(Error::OwnershipUnclear(Doubt::SharedNewServer, reason));
+        }
     }
     let started = Instant::now();
     while started.elapsed() < SETTLING_TIME {
@@ -232,6 +246,7 @@ async fn switch(
     copy.copy_prefixes(&prefixes.copied).await?;
     register.set_delay(None).await?;
 
+    arrival.allow_return(from).await;
     hold_and_commit(&mut copy, from, register).await?;
     let copied = copy.result.copied;
     tracing::info!(copied, "switched the app to another server");

@@ -42,6 +42,12 @@ pub(crate) fn is_agents(key: &[u8]) -> bool {
     String::from_utf8_lossy(key).contains(AGENT_INFIX)
 }
 
+pub(crate) fn has_prefix(key: &[u8], prefixes: &[String]) -> bool {
+    prefixes
+        .iter()
+        .any(|prefix| key.starts_with(prefix.as_bytes()))
+}
+
 /// Returns a name that the app has chosen, for a message.
 pub(crate) fn printable(name: &[u8]) -> String {
     ForeignText::<100>::line(&String::from_utf8_lossy(name)).to_string()

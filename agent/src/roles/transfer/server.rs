@@ -61,6 +61,15 @@ impl Error {
         }
     }
 
+    /// Returns whether a server has not answered at all.
+    pub(crate) fn is_silence(&self) -> bool {
+        matches!(
+            self,
+            Self::NoConnection(_, error)
+                if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Timeout)
+        )
+    }
+
     /// Returns the error for a key whose copy needs these permissions, such as `+dump`.
     pub(super) fn lacks_permission(server: &OpenServer, permissions: &str) -> Self {
         Self::Uncopyable(format!("allow {permissions} on {}", server.address()))
@@ -121,6 +130,21 @@ impl OpenServer {
     pub(crate) async fn read<T: FromRedisValue>(&self, command: &Cmd) -> Result<Option<T>, Error> {
         match command.query_async(&mut self.connection.clone()).await {
             Err(error) if error.code() == Some("WRONGTYPE") => Ok(None),
+            answer => self.with_address(answer).map(Some),
+        }
+    }
+
+    /// Returns the answer, or `None` if the server does not offer the command or its keys to this user.
+    pub(crate) async fn query_if_allowed<T: FromRedisValue>(
+        &self,
+        command: &Cmd,
+    ) -> Result<Option<T>, Error> {
+        self.unless_denied(command.query_async(&mut self.connection.clone()).await)
+    }
+
+    pub(crate) fn unless_denied<T>(&self, answer: RedisResult<T>) -> Result<Option<T>, Error> {
+        match answer {
+            Err(error) if matches!(error.code(), Some("NOPERM" | "ERR" | "WRONGTYPE")) => Ok(None),
             answer => self.with_address(answer).map(Some),
         }
     }

@@ -3,7 +3,9 @@
 mod copies;
 mod evidence;
 mod failover;
+mod foreign_keys;
 mod native_results;
+mod plain_rollouts;
 mod property;
 mod ticks;
 mod wrong_edits;

@@ -97,28 +97,8 @@ fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, 
     for client in &open.clients {
         rows.push((client.role.clone(), describe_keys(client, framework)));
     }
-    rows.extend(describe_deletions(open).map(|text| (roles.clone(), text)));
-    rows.extend(describe_unmarked_return(open).map(|text| (roles, text)));
+    rows.extend(describe_deletions(open).map(|text| (roles, text)));
     rows
-}
-
-/// Names the keys that a person must delete, because no agent can prove that they are outdated.
-fn describe_unmarked_return(open: &Switchover) -> Option<String> {
-    let copied: Vec<_> = open
-        .clients
-        .iter()
-        .filter_map(|client| client.copied.as_deref())
-        .collect();
-    if copied.is_empty() || !open.may_return_to_unmarked_server() {
-        return None;
-    }
-    Some(format!(
-        "if the app left {} with release 0.3.0, its outdated keys stay, so users who have signed \
-         out since are signed in again: in that case, first delete {}* and the prefixes of your \
-         own clients there, and then apply the edit",
-        open.to.server,
-        copied.join("*, ")
-    ))
 }
 
 /// Returns the Secret that has the password of both servers.
@@ -145,8 +125,7 @@ fn describe_deletions(open: &Switchover) -> Option<String> {
     }
     if !copied.is_empty() {
         parts.push(format!(
-            "outdated keys {} are deleted if a switchover of release 0.4.0 or later has marked \
-             this server as left",
+            "outdated keys {} are deleted if an earlier edit has marked this server as left",
             copied.join(", ")
         ));
     }
@@ -205,10 +184,18 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
             )
         }
         MovedData::Jobs { prefix } => format!("jobs {prefix}:* move from {from} to {to}"),
-        MovedData::Keys { patterns } => format!(
-            "keys {} are copied from {from} to {to}",
-            patterns.join(", ")
-        ),
+        MovedData::Keys { patterns } => {
+            let mut parts = Vec::new();
+            if !patterns.is_empty() {
+                let keys = patterns.join(", ");
+                parts.push(format!("keys {keys} are copied from {from} to {to}"));
+            }
+            if !open.emptied.is_empty() {
+                let caches = open.emptied.join("*, ");
+                parts.push(format!("the caches {caches}* are deleted on {to}"));
+            }
+            parts.join(", and ")
+        }
         MovedData::Messages { .. } => {
             format!("messages pass between {from} and {to} during the rollout")
         }
@@ -313,7 +300,7 @@ mod tests {
             "id": 1, "register": "r", "from": location("a"), "to": location("b"), "clients": clients,
             "stage": { "name": "Borrowing" }, "dataSince": 7,
         });
-        let mut open: Switchover = serde_json::from_value(open).unwrap();
+        let open: Switchover = serde_json::from_value(open).unwrap();
         let rows: Vec<_> = describe_switchover(&open, Framework::Vona)
             .iter()
             .map(|(role, text)| format!("{role}: {text}"))
@@ -328,16 +315,8 @@ mod tests {
                 "io: sockets of users stay behind, because of move: None",
                 "limiter: counters of limiters are copied as far as they are in use",
                 "model: caches of the database start empty: model_shop:*",
-                "broadcast, cache, io, limiter, model: on b, the caches model_shop:* are deleted, and outdated keys cache_shop:* are deleted if a switchover of release 0.4.0 or later has marked this server as left; other keys stay, unless the copy overwrites them",
+                "broadcast, cache, io, limiter, model: on b, the caches model_shop:* are deleted, and outdated keys cache_shop:* are deleted if an earlier edit has marked this server as left; other keys stay, unless the copy overwrites them",
             ]
         );
-
-        open.data_since = 0;
-        let (_, last) = describe_switchover(&open, Framework::Vona).pop().unwrap();
-        assert!(
-            last.starts_with("if the app left b with release 0.3.0"),
-            "{last}"
-        );
-        assert!(last.contains("first delete cache_shop:* and"), "{last}");
     }
 }

@@ -64,14 +64,16 @@ fn report(
         unused: _,
         is_optional,
         emptied: _,
+        other_prefixes: _,
         ownership: _,
     } = role_move;
     let details = progress
         .and_then(|progress| progress.details.clone())
         .unwrap_or_default();
-    // An optional move ends by itself at an error, so nobody has to act.
+    // An optional move ends by itself if its old server is lost, so nobody has to act.
+    let ends_by_itself = *is_optional && details.old_server_lost_at.is_some();
     let error = progress
-        .filter(|_| !is_optional)
+        .filter(|_| !ends_by_itself)
         .and_then(|progress| progress.error.as_deref());
     let data = match data {
         MovedData::Jobs { .. } => "jobs",
@@ -175,7 +177,10 @@ fn explain(
             format!("a move would take its data too: only if all of it is this app's, {confirm}")
         }
         Some(Doubt::SharedNewServer) => {
-            format!("name another server or database; only if both shall share it, {confirm}")
+            format!(
+                "name another server or database; only if this app shall use the data there, \
+                 {confirm}"
+            )
         }
         Some(Doubt::Unknown) => {
             format!("if they are this app's, and none of its workers still uses {from}, {confirm}")
@@ -244,20 +249,29 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     };
     let mut roles = BTreeMap::<_, Vec<_>>::new();
     for server in &moves.former {
+        let is_asked_for = asks_for_no_move(validated, &server.role);
+        let is_asked_for = server.end == MoveEnd::NotWanted && is_asked_for;
         roles
-            .entry((server.end, &server.from))
+            .entry((server.end, is_asked_for, &server.from))
             .or_default()
             .push(server.role.as_str());
     }
-    let parts = roles.iter().map(|((end, from), roles)| {
+    let parts = roles.iter().map(|((end, is_asked_for, from), roles)| {
         let reason = match end {
             MoveEnd::Verified => {
                 format!("an agent searched {from}, and found nothing left to move")
             }
             MoveEnd::Abandoned => format!("data stays on {from}, because the move was abandoned"),
-            MoveEnd::NotWanted => {
+            MoveEnd::NotWanted if *is_asked_for => {
                 format!("data stays on {from}, because the resource asks for no move")
             }
+            MoveEnd::NotWanted if validated.agent.is_none() => {
+                format!("data stays on {from}, because pods have no agent")
+            }
+            MoveEnd::NotWanted => format!(
+                "data stays on {from}, because agents copy only keys with a known prefix, and no \
+                 counters of limiters"
+            ),
             MoveEnd::NeverUsed => {
                 format!("nothing was taken from {from}, because no pod has worked with it")
             }
@@ -291,15 +305,14 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
 
 /// Returns whether an old server may have data that the new one never got.
 fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
-    let asks_for_no_move = |role: &String| {
-        let written = validated.spec.redis.roles.get(role);
-        written.is_some_and(|role| role.data_move == Some(DataMove::None))
-    };
     let is_partial = |finished: &FinishedSwitchover| {
         let is_forced = finished.commit.pause_ms.is_none();
         is_forced
             || !finished.commit.incomplete.is_empty()
-            || finished.roles.iter().any(asks_for_no_move)
+            || finished
+                .roles
+                .iter()
+                .any(|role| asks_for_no_move(validated, role))
     };
     let keeps_data = |server: &FormerServer| match server.end {
         MoveEnd::Abandoned | MoveEnd::NotWanted => true,
@@ -309,4 +322,9 @@ fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
     switchovers.finished.iter().any(is_partial)
         || !switchovers.given_up.is_empty()
         || moves.former.iter().any(keeps_data)
+}
+
+fn asks_for_no_move(validated: &ValidatedCluster, role: &str) -> bool {
+    let written = validated.spec.redis.roles.get(role);
+    written.is_some_and(|role| role.data_move == Some(DataMove::None))
 }

@@ -637,6 +637,35 @@ fn data_that_moves_is_shown_and_leaves_the_resource_ready() {
 }
 
 #[test]
+fn a_copy_of_keys_asks_for_a_person_unless_it_ends_by_itself() {
+    let client = |host: &str| json!({ "host": host, "port": 6379, "db": 0 });
+    let lost = json!({ "oldServerLostAt": "2026-01-02T03:04:05Z" });
+    let foreign = json!({ "doubt": { "kind": "SharedNewServer" } });
+    for (details, reason, advice) in [
+        (lost, "False:MovingData", "in progress"),
+        (foreign, "False:DataNotMoved", "confirm-move=auth/7"),
+    ] {
+        let open = json!({
+            "id": 7, "role": "auth", "data": { "keys": { "patterns": ["sess:*"] } },
+            "from": client("old"), "to": client("new"), "isOptional": true,
+        });
+        let progress = json!({
+            "id": 7, "role": "auth", "done": false, "moved": 0, "left": 0, "error": "cause", "details": details,
+        });
+        let mut applied = rolled_out();
+        applied.moves.open = vec![serde_json::from_value(open).unwrap()];
+        let agent = AgentStatus {
+            moves: vec![serde_json::from_value(progress).unwrap()],
+            ..leader("web-0")
+        };
+        let status = status_of(&json!({}), &observed(vec![agent]), &applied);
+        assert_eq!(condition(&status, "DataMoved"), reason);
+        let message = message(&status, "DataMoved");
+        assert!(message.contains(advice), "{message}");
+    }
+}
+
+#[test]
 fn agents_that_do_not_answer_are_named_and_leave_the_resource_ready() {
     let mut observed = observed(vec![leader("web-0")]);
     observed.pods.push(pod("web-1"));

@@ -19,7 +19,7 @@ pub(super) fn start_notice(role_move: &RoleMove) -> Option<MoveNotice> {
     let from = from.server();
     let to = to.server();
     let (reason, note) = match role_move.data {
-        _ if role_move.unused => return None,
+        _ if role_move.unused || only_empties_caches(role_move) => return None,
         MovedData::Jobs { .. } => (
             "MovingJobs",
             format!(
@@ -50,7 +50,7 @@ pub(super) fn end_notice(
 ) -> Option<MoveNotice> {
     let RoleMove { role, from, to, .. } = role_move;
     let (reason, data, verb) = match role_move.data {
-        _ if role_move.unused => return None,
+        _ if role_move.unused || only_empties_caches(role_move) => return None,
         MovedData::Jobs { .. } => ("JobsMoved", "jobs", "moved"),
         MovedData::Keys { .. } => ("KeysCopied", "keys", "were copied"),
         MovedData::Messages { .. } => return None,
@@ -112,4 +112,8 @@ fn other_jobs(details: &MoveDetails) -> String {
     .map(|(count, text)| format!("; {count} {text}"));
     let none = (stay == 0).then(|| "; none stays".to_owned());
     none.into_iter().chain(parts).collect()
+}
+
+fn only_empties_caches(role_move: &RoleMove) -> bool {
+    matches!(&role_move.data, MovedData::Keys { patterns } if patterns.is_empty())
 }

@@ -1,5 +1,6 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
+mod keys;
 mod old_servers;
 mod ownership;
 mod progress;
@@ -221,6 +222,19 @@ impl World {
             .collect()
     }
 
+    /// Returns the Events about jobs, without those about the keys that move beside them.
+    fn job_notices(&self) -> Vec<&MoveNotice> {
+        let notices = self.notices.iter();
+        notices
+            .filter(|notice| notice.note.starts_with("role queue"))
+            .collect()
+    }
+
+    fn job_reasons(&self) -> Vec<&'static str> {
+        let notices = self.job_notices();
+        notices.iter().map(|notice| notice.reason).collect()
+    }
+
     fn reasons(&self) -> Vec<&'static str> {
         self.notices.iter().map(|notice| notice.reason).collect()
     }
@@ -235,7 +249,6 @@ fn jobs_follow_an_edit_when_the_last_old_pod_is_gone() {
     world.reconcile();
     assert_eq!(world.moves("queue"), ["a b rolling"]);
     assert_eq!(world.moves("broadcast"), ["a b rolling"]);
-    assert_eq!(world.moves("cache"), [""; 0]);
     world.report();
     world.reconcile();
     assert_eq!(world.moves("queue"), ["a b rolling"]);
@@ -246,9 +259,9 @@ fn jobs_follow_an_edit_when_the_last_old_pod_is_gone() {
     world.report();
     world.reconcile();
     assert_eq!(world.moves("queue"), [""; 0]);
-    assert_eq!(world.reasons(), ["MovingJobs", "JobsMoved"]);
+    assert_eq!(world.job_reasons(), ["MovingJobs", "JobsMoved"]);
     assert_eq!(
-        world.notices[1].note,
+        world.job_notices()[1].note,
         "role queue: 12 jobs moved from a:6379/0 to b:6379/0; none stays"
     );
 }
@@ -274,7 +287,7 @@ fn a_move_ends_only_after_a_search_and_reports_what_stays() {
     world.report();
     world.reconcile();
     assert_eq!(
-        world.notices[1].note,
+        world.job_notices()[1].note,
         "role queue: 12 jobs moved from a:6379/0 to b:6379/0; 40 jobs stay, because they are \
          completed; 2 native schedules stay, because the app adds them itself; 3 jobs got a \
          new ID, because theirs was taken"
@@ -321,7 +334,10 @@ fn a_corrected_typing_error_leaves_no_trace() {
     world.report();
     world.reconcile();
     assert_eq!(world.moves("queue"), [""; 0]);
-    assert_eq!(world.reasons(), ["MovingJobs", "MovingJobs", "JobsMoved"]);
+    assert_eq!(
+        world.job_reasons(),
+        ["MovingJobs", "MovingJobs", "JobsMoved"]
+    );
 }
 
 #[test]
@@ -341,7 +357,7 @@ fn a_server_that_is_gone_for_good_can_be_abandoned() {
         .abandoned_moves
         .insert(("queue".into(), id));
     let planned = plan(&validated, &world.observed, Switchovers::default());
-    assert_eq!(planned.open, []);
+    assert!(planned.open.iter().all(|open| open.role != "queue"));
     assert_eq!(planned.notices[0].reason, "MoveAbandoned");
     assert!(planned.notices[0].is_warning);
 }

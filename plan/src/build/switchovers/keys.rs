@@ -4,65 +4,60 @@ use cabloy_crds::{
     enums::Framework,
     names::DEFAULT_CONNECTION,
     resource::DataMove,
-    role_contents::{RoleContents, SUMMER_ROLE, Transfer, usual_prefix},
+    role_contents::{SUMMER_ROLE, Transfer, usual_prefix},
     switchover::{NamedClient, SwitchedClient},
 };
 
 use super::{Planner, Register};
-use crate::validate::RoleData;
+use crate::validate::ValidatedCluster;
 
 impl Planner<'_> {
     pub(super) fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
         self.wanted
             .iter()
             .filter(|(name, _)| register.names.contains(name))
-            .map(|(name, client)| self.switched_client(name, client))
+            .map(|(name, client)| switched_client(self.validated, name, client))
             .collect()
     }
+}
 
-    /// Returns the sign-ins that a switchover of these clients would copy.
-    pub(super) fn sign_ins(&self, clients: &[SwitchedClient]) -> Vec<RoleData> {
-        let framework = self.validated.app.framework;
-        clients
-            .iter()
-            .filter(|client| client.contents(framework) == RoleContents::SignIns)
-            .filter_map(|client| Some(RoleData::keys(&client.role, client.copied.as_ref()?)))
-            .collect()
+/// Returns what happens to the keys of a client.
+pub(in crate::build) fn switched_client(
+    validated: &ValidatedCluster,
+    name: &str,
+    client: &NamedClient,
+) -> SwitchedClient {
+    let mut switched = SwitchedClient {
+        name: name.to_owned(),
+        role: client.role.clone(),
+        copied: None,
+        emptied: None,
+        copies_changes: false,
+    };
+    let role = validated.spec.redis.roles.get(&client.role);
+    let written = role.and_then(|role| role.data_move);
+    if written == Some(DataMove::None) {
+        return switched;
     }
 
-    fn switched_client(&self, name: &str, client: &NamedClient) -> SwitchedClient {
-        let mut switched = SwitchedClient {
-            name: name.to_owned(),
-            role: client.role.clone(),
-            copied: None,
-            emptied: None,
-            copies_changes: false,
-        };
-        let role = self.validated.spec.redis.roles.get(&client.role);
-        let written = role.and_then(|role| role.data_move);
-        if written == Some(DataMove::None) {
-            return switched;
+    let app = &validated.app;
+    let is_copied = match switched.contents(app.framework).transfer() {
+        Transfer::Copy | Transfer::CopyInUse => true,
+        Transfer::Empty => {
+            switched.emptied.clone_from(&client.prefix);
+            written == Some(DataMove::Copy)
         }
-
-        let app = &self.validated.app;
-        let is_copied = match switched.contents(app.framework).transfer() {
-            Transfer::Copy | Transfer::CopyInUse => true,
-            Transfer::Empty => {
-                switched.emptied.clone_from(&client.prefix);
-                written == Some(DataMove::Copy)
-            }
-            Transfer::Nothing | Transfer::MoveJobs => false,
-        };
-        if is_copied {
-            switched.copied.clone_from(&client.prefix);
-            switched.copies_changes = true;
-        }
-
-        // In CabloyJS 4, `summer` is one of the clients that the resource need not list.
-        let has_summer = name == DEFAULT_CONNECTION && !self.wanted.contains_key(SUMMER_ROLE);
-        if app.framework == Framework::Cabloy4 && has_summer {
-            switched.emptied = usual_prefix(app.framework, &app.name, SUMMER_ROLE);
-        }
-        switched
+        Transfer::Nothing | Transfer::MoveJobs => false,
+    };
+    if is_copied {
+        switched.copied.clone_from(&client.prefix);
+        switched.copies_changes = true;
     }
+
+    // In CabloyJS 4, `summer` is one of the clients that the resource need not list.
+    let has_summer = name == DEFAULT_CONNECTION && validated.role(SUMMER_ROLE).is_none();
+    if app.framework == Framework::Cabloy4 && has_summer {
+        switched.emptied = usual_prefix(app.framework, &app.name, SUMMER_ROLE);
+    }
+    switched
 }

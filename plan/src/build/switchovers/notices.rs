@@ -52,19 +52,10 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
         ),
         is_warning: false,
     });
-    let mut note = finished.summary();
-    if commit.existing > 0 && switchover.may_return_to_unmarked_server() {
-        note = format!(
-            "{note}; if the app left {to} with release 0.3.0, its outdated keys stay, so users who \
-             have signed out since are signed in again: before such a return, delete {}* there \
-             first; now the app uses them, so delete only what it can lose, such as sign-ins",
-            commit.kept.join("*, ")
-        );
-    }
     let switched = MoveNotice {
         reason: "SwitchedOver",
-        note,
-        is_warning: !commit.kept.is_empty() || !commit.incomplete.is_empty(),
+        note: finished.summary(),
+        is_warning: !commit.incomplete.is_empty(),
     };
     copied.into_iter().chain([switched]).collect()
 }
@@ -73,8 +64,8 @@ pub(super) fn given_up(switchover: &Switchover, obstacle: &Obstacle) -> MoveNoti
     MoveNotice {
         reason: "SwitchoverGivenUp",
         note: format!(
-            "role {}: each pod uses its own server from now on, and keys on {} are copied only \
-             with move: Copy, because {obstacle}",
+            "role {}: each pod uses its own server from now on, and keys on {} are copied \
+             meanwhile, because {obstacle}",
             switchover.roles().join(", "),
             switchover.from.server
         ),
@@ -88,24 +79,11 @@ pub(super) fn plain_rollout(
     reason: &str,
 ) -> MoveNotice {
     let roles: BTreeSet<_> = clients.iter().map(|client| client.role.as_str()).collect();
-    let caches: Vec<_> = clients
-        .iter()
-        .filter_map(|client| client.emptied.as_deref())
-        .collect();
-    let advice = if caches.is_empty() {
-        String::new()
-    } else {
-        let caches = caches.join("*, ");
-        format!(
-            "; the caches {caches}* there miss the changes of old pods: delete them after the \
-             rollout"
-        )
-    };
     MoveNotice {
         reason: "SwitchoverGivenUp",
         note: format!(
-            "role {}: pods change to {} by a plain rollout, because {reason}; sign-ins are copied \
-             if an agent can read them{advice}",
+            "role {}: pods change to {} by a plain rollout, because {reason}; keys are copied \
+             if an agent can read them",
             Vec::from_iter(roles).join(", "),
             register.to.server
         ),

@@ -27,12 +27,72 @@ async fn confirm_when_named(shop: &mut Shop, key: &str) -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_keys_of_another_environment_are_overwritten_only_after_a_confirmation() -> Result<()> {
+    const COUNTER: &str = "default_shop:invoice-number";
+    let (staging, production) = (Redis::start(), Redis::start());
+    set(&staging, COUNTER, "7");
+    set(&production, COUNTER, "9000");
+    let mut shop = Shop::new(&at(&staging))?;
+    shop.add_pod(AppMode::Idle).await?;
+    shop.spec["redis"] = at(&production);
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+    shop.until("the name of the key", |shop| {
+        shop.open().is_none() || is_delayed_by(shop, COUNTER)
+    })
+    .await?;
+    assert_eq!(get(&production, COUNTER).unwrap(), "9000");
+
+    let request = format!("default/{}", shop.open().unwrap().id);
+    shop.annotations.insert(CONFIRM_MOVE.into(), request);
+    shop.until("the commit", |shop| shop.open().is_none())
+        .await?;
+    assert_eq!(get(&production, COUNTER).unwrap(), "7");
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
+async fn a_sign_out_survives_a_return_whichever_of_the_two_edits_has_a_switchover() -> Result<()> {
+    let (first, second) = (Redis::start(), Redis::start());
+    for user in ["ann", "bob", "eve"] {
+        set(&first, &format!("cache_shop:user:{user}"), "token");
+    }
+    let mut shop = Shop::new(&at(&first))?;
+    shop.add_pod(AppMode::Idle).await?;
+    switch_idle_app(&mut shop, at(&second)).await?;
+
+    let _: u8 = second.run(&["DEL", "cache_shop:user:ann"]);
+    shop.spec["app"]["sharedWith"] = json!(["other"]);
+    shop.spec["redis"] = at(&first);
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+    shop.until("the end of the copy", |shop| {
+        let mut moves = shop.file().into_iter().flat_map(|file| &file.moves);
+        !moves.any(|open| open.is_optional)
+    })
+    .await?;
+    assert_eq!(count(&first, "cache_shop:user:*"), 2);
+
+    let _: u8 = first.run(&["DEL", "cache_shop:user:bob"]);
+    shop.spec["app"]["sharedWith"] = json!([]);
+    shop.add_pod(AppMode::Idle).await?;
+    shop.stop_pod(0).await?;
+    shop.until("an active server", |shop| !shop.state().active.is_empty())
+        .await?;
+    switch_idle_app(&mut shop, at(&second)).await?;
+    assert_eq!(count(&second, "cache_shop:user:*"), 1);
+    Ok(())
+}
+
+#[tokio::test]
 #[ignore = "e2e"]
 async fn a_restored_backup_stays_whole_although_the_app_writes_to_the_emptied_old_server()
 -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
     let restore = "for i = 1, 1000 do redis.call('SET', 'cache_shop:user:' .. i, 'restored') end";
     let () = new.run(&["EVAL", restore, "0"]);
+    mark_as_backup(&new);
     set(&old, "cache_shop:user:1", "newer");
 
     let mut shop = rolled_out(&old, &new).await?;
@@ -84,6 +144,7 @@ async fn a_copied_limiter_inherits_no_running_job_from_the_new_server() -> Resul
     let () = old.run(&["HSET", "default_shop:b_ann_settings", "theme", "dark"]);
     set(&old, "default_shop:b_bob_settings", "dark");
     set(&new, "default_shop:b_ann_job_clients", "restored");
+    mark_as_backup(&new);
 
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
@@ -123,6 +184,7 @@ async fn a_client_with_its_own_prefix_keeps_its_keys_and_neither_blpop_nor_watch
         set(server, "cart:bob", "replicated");
     }
     set(&new, "cart:eve", "restored");
+    mark_as_backup(&new);
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
     shop.spec["redis"] = at(&new);

@@ -40,6 +40,7 @@ async fn leave_after(command: &[&str], reason: &str) -> Result<()> {
     let (old, new) = (Redis::start(), Redis::start());
     set(&old, "cache_shop:ann", "token");
     set(&new, "model_shop:product", "outdated");
+    mark_as_backup(&new);
     let mut shop = Shop::new(&at(&old))?;
     shop.add_pod(AppMode::Idle).await?;
     let () = old.run(command);

@@ -112,7 +112,7 @@ fn each_state_of_a_server_gets_the_advice_that_helps() {
         (
             full(json!({"auth": 60})),
             "RedisFull",
-            "{auth: {host: NEW-SERVER, move: Copy}}}",
+            "{auth: {host: NEW-SERVER}}}",
         ),
         (
             full(json!({"queue": 30, "unknown": 51})),
@@ -193,8 +193,7 @@ fn the_cache_of_vona_counts_as_sign_ins() {
 
     let mut full =
         of_vona(json!({"roles": roles, "memoryBytes": 81, "roleMemoryBytes": {"cache": 60}}));
-    let copy =
-        "Its sign-ins are copied. Write redis: {roles: {cache: {host: NEW-SERVER, move: Copy}}}";
+    let copy = "Its sign-ins are copied. Write redis: {roles: {cache: {host: NEW-SERVER}}}";
     assert_warning(&full.warnings(), "RedisFull", copy);
 
     let mut busy = of_vona(json!({"roles": roles}));
@@ -335,7 +334,7 @@ fn a_generic_app_is_told_what_follows_the_role_that_fills_its_server() {
          the app read the role's settings from /etc/cabloy/boot. Only its jobs move there, after \
          the rollout. Write redis: {roles: {default: {host: NEW-SERVER}}}"
     );
-    let end = format!("It starts empty there. {MOVE_CACHE}");
+    let end = format!("Without a keyPrefix, it starts empty there. {MOVE_CACHE}");
     assert_warning(&advice("cache"), "RedisFull", &end);
     assert!(!advice("cache").contains("cabloy remove"));
 }

@@ -54,6 +54,15 @@ impl World {
         self.agents_see(|progress| progress.old_server_outage = Some(outage(seconds)));
     }
 
+    fn old_server_is_lost_in(&mut self, seconds: i64) {
+        self.details = Some(MoveDetails {
+            old_server_lost_at: Some(self.observed.at + SignedDuration::from_secs(seconds)),
+            ..MoveDetails::default()
+        });
+        self.report();
+        self.reconcile();
+    }
+
     fn is_forced(&self) -> bool {
         matches!(self.open().stage, Stage::Forced(_))
     }
@@ -159,7 +168,7 @@ fn a_failover_or_a_restart_of_the_old_server_in_the_test_keeps_the_switchover() 
 }
 
 #[test]
-fn the_copy_of_sign_ins_in_place_of_a_switchover_ends_by_itself_if_no_agent_can_read_them() {
+fn the_copy_in_place_of_a_switchover_ends_early_only_when_the_old_server_is_lost() {
     let mut world = World::borrowing();
     world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
     assert_eq!(world.all_open(), []);
@@ -167,11 +176,16 @@ fn the_copy_of_sign_ins_in_place_of_a_switchover_ends_by_itself_if_no_agent_can_
     world.report();
     world.reconcile();
     assert_eq!(world.moves("auth"), ["a b rolling"]);
-    assert_eq!(world.moves("cache"), [""; 0]);
+    assert_eq!(world.moves("cache"), ["a b rolling"]);
 
     world.roll();
     world.report();
     world.reconcile();
+    assert_eq!(world.moves("auth"), ["a b"], "the error has another cause");
+
+    world.old_server_is_lost_in(30);
+    assert_eq!(world.moves("auth"), ["a b"], "it may only restart");
+    world.old_server_is_lost_in(0);
     assert_eq!(world.moves("auth"), [""; 0]);
     assert_eq!(world.moves("queue"), ["a b"], "jobs wait for a person");
     assert_eq!(world.reasons().last(), Some(&"MoveAbandoned"));
@@ -222,8 +236,7 @@ fn sign_ins_with_move_copy_wait_for_a_person_in_a_plain_rollout() {
     world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
     world.roll();
     world.with_jobs.clear();
-    world.report();
-    world.reconcile();
+    world.old_server_is_lost_in(0);
     assert_eq!(world.moves("auth"), ["a b"]);
 }
 
@@ -243,7 +256,7 @@ fn the_copy_of_sign_ins_in_a_plain_rollout_empties_the_caches_and_reports_its_ke
     let emptied: Vec<_> = open
         .map(|open| format!("{} {}", open.role, open.emptied.join(" ")))
         .collect();
-    assert_eq!(emptied, ["auth summer_shop:"]);
+    assert_eq!(emptied, ["default summer_shop:"]);
 
     world.roll();
     world.reconcile();

@@ -82,8 +82,8 @@ fn a_withdrawal_ends_when_the_new_server_has_refused_the_agents_for_60_s() {
 }
 
 #[test]
-fn a_switchover_is_a_warning_if_the_new_server_had_keys_or_could_not_take_some() {
-    for (kept, incomplete, is_warning) in [(0, 0, false), (1, 0, true), (0, 1, true)] {
+fn a_switchover_is_a_warning_only_if_the_new_server_could_not_take_some_keys() {
+    for (kept, incomplete, is_warning) in [(0, 0, false), (1, 0, false), (0, 1, true)] {
         let mut world = World::permitted();
         world.agents_see(|progress| {
             committed(progress);
@@ -96,24 +96,6 @@ fn a_switchover_is_a_warning_if_the_new_server_had_keys_or_could_not_take_some()
             (notice.reason, notice.is_warning),
             ("SwitchedOver", is_warning)
         );
-    }
-}
-
-#[test]
-fn kept_keys_are_named_as_outdated_only_if_release_0_3_0_may_have_left_them() {
-    for (data_since, existing, warns) in [(0, 2, true), (0, 0, false), (7, 2, false)] {
-        let mut world = World::permitted();
-        let file = world.observed.agent_file.as_mut().unwrap();
-        file.switchovers.open[0].data_since = data_since;
-        world.agents_see(|progress| {
-            committed(progress);
-            let commit = progress.commit.as_mut().unwrap();
-            commit.kept = vec!["auth_shop:".into(), "cart:".into()];
-            commit.existing = existing;
-        });
-        let note = &world.notices.last().unwrap().note;
-        let advice = "delete auth_shop:*, cart:* there first";
-        assert_eq!(note.contains(advice), warns, "{note}");
     }
 }
 
@@ -171,19 +153,6 @@ fn added_masters_are_not_exact_because_their_number_changes() {
     let mut world = World::running(&json!({ "redis": masters(&["a"]) }));
     world.edit_field("/redis", masters(&["a", "b", "c"]));
     assert_eq!(world.inexact("redlock"), Some(&Obstacle::OtherMasters));
-}
-
-#[test]
-fn a_plain_rollout_advises_to_delete_caches_only_if_its_roles_have_some() {
-    let advice = "; the caches summer_shop:* there miss the changes of old pods: delete them after the rollout";
-    for (mut world, end) in [
-        (World::borrowing(), advice),
-        (World::with_io_on_b(), "if an agent can read them"),
-    ] {
-        world.agents_see(|progress| progress.old_server_refusal = Some("it is full".into()));
-        let summary = &world.planned.switchovers.state.given_up[0].summary;
-        assert!(summary.ends_with(end), "{summary}");
-    }
 }
 
 #[test]

@@ -304,7 +304,11 @@ fn a_switchover_that_was_given_up_does_not_start_again_while_no_pod_restarts() {
     world.agents_see(|progress| progress.obstacle = Some("no scripts".into()));
     world.reconcile();
     assert_eq!(world.all_open(), []);
-    assert_eq!(world.reasons(), ["CopyingKeys", "SwitchoverGivenUp"]);
+    assert_eq!(world.moves("io"), ["a b rolling"]);
+    assert_eq!(
+        world.reasons(),
+        ["CopyingKeys", "SwitchoverGivenUp", "CopyingKeys"]
+    );
 }
 
 #[test]

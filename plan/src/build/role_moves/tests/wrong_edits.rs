@@ -43,7 +43,7 @@ impl World {
     }
 
     /// Lets the agent of this app test each later edit.
-    fn with_tests(mut self) -> Self {
+    pub(super) fn with_tests(mut self) -> Self {
         self.tests_edits = true;
         self.answer(false, None);
         self
@@ -143,7 +143,7 @@ fn an_edit_continues_when_its_server_appears_and_ends_with_evidence() {
             .end
     };
     assert_eq!(
-        (end("queue"), end("cache")),
+        (end("queue"), end("limiter")),
         (MoveEnd::Verified, MoveEnd::NotWanted)
     );
 }

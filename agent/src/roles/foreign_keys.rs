@@ -1,0 +1,325 @@
+//! Finds keys on a new server that are not provably this installation's, so that no copy overwrites them.
+//!
+//! All environments of an app have the same prefixes, and one without a resource has no entry among the [`Owners`]. So
+//! keys count as ours only beside one of our markers, which a replica, a backup and a server that the app has left have.
+//!
+//! New pods write keys and markers to the new server too, and later nothing tells those from earlier ones. So the first
+//! agent that examines a prefix stores its [`Finding`] there, and all later checks use that.
+
+use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::redis_edit::{IncomingKeys, Unverified};
+use cabloy_crds::role_contents::RoleContents;
+use cabloy_crds::role_move::RoleMove;
+use cabloy_crds::switchover::Switchover;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::transfer::keys::{has_prefix, is_agents, printable};
+use super::transfer::lineage_marker::LineageMarker;
+use super::transfer::server::{Error, OpenServer, command, read_owners};
+use super::transfer::{AGENT_INFIX, RETENTION, millis};
+use crate::bullmq::scan::{Scan, escape};
+use crate::config::files::LoadedConfig;
+use crate::log::OrLog as _;
+
+/// What a prefix had before the app arrived.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Finding {
+    /// No key.
+    Empty,
+    /// Keys with our marker or a partner's, or keys that a person has confirmed.
+    Own,
+    /// Other keys, such as `key`. `id` is random, so only a replica or a backup has the same finding.
+    Foreign { key: String, id: String },
+}
+
+/// Prefixes that an edit brings to one database.
+pub(super) struct Arrival<'a> {
+    file: &'a AgentFile,
+    prefixes: Vec<String>,
+    /// Prefixes of the app's other data. Their keys do not count.
+    other_prefixes: &'a [String],
+    /// All prefixes that come to this database. Only some prefixes get a marker, so one of them stands for all.
+    marked: Vec<String>,
+}
+
+impl<'a> Arrival<'a> {
+    pub(super) fn of_test(entry: &Unverified, keys: &'a IncomingKeys, file: &'a AgentFile) -> Self {
+        let server = entry.connection.client.server();
+        let marked = file
+            .unverified
+            .iter()
+            .filter(|other| other.connection.client.server() == server)
+            .flat_map(|other| &other.incoming)
+            .map(|incoming| incoming.prefix.clone());
+        Self {
+            file,
+            prefixes: vec![keys.prefix.clone()],
+            other_prefixes: &keys.other_prefixes,
+            marked: marked.collect(),
+        }
+    }
+
+    pub(super) fn of_move(open: &'a RoleMove, file: &'a AgentFile) -> Self {
+        Self {
+            file,
+            prefixes: open.prefixes(),
+            other_prefixes: &open.other_prefixes,
+            marked: prefixes_coming_to(&open.to.server(), file),
+        }
+    }
+
+    /// `copied` may add prefixes that only the app's processes know.
+    pub(super) fn of_switchover(open: &Switchover, copied: &[String], file: &'a AgentFile) -> Self {
+        let is_known = |prefix: &&String| {
+            let mut clients = open.clients.iter();
+            clients.any(|client| client.copied.as_ref() == Some(prefix))
+        };
+        let mut prefixes = prefixes_of(open, file);
+        prefixes.extend(copied.iter().filter(|prefix| !is_known(prefix)).cloned());
+        Self {
+            file,
+            prefixes,
+            other_prefixes: &[],
+            marked: prefixes_coming_to(&open.to.server, file),
+        }
+    }
+
+    /// Returns the arrivals of all open moves and switchovers at the database with this address.
+    pub(super) fn all_at(address: &str, loaded: &'a LoadedConfig) -> Vec<Self> {
+        let LoadedConfig {
+            file, app_redis, ..
+        } = loaded;
+        let mut arrivals = Vec::new();
+        for open in &file.moves {
+            let server = app_redis.server(&open.to, &open.role);
+            if server.is_ok_and(|server| server.address() == address) {
+                arrivals.push(Self::of_move(open, file));
+            }
+        }
+        for open in &file.switchovers.open {
+            let server = app_redis.server_at(&open.to);
+            if server.is_ok_and(|server| server.address() == address) {
+                arrivals.push(Self::of_switchover(open, &[], file));
+            }
+        }
+        arrivals
+    }
+
+    /// Stores a finding for each prefix that has none. Returns a key for which the new server has no proof.
+    pub(super) async fn record(&self, to: &OpenServer) -> Result<Option<String>, Error> {
+        let mut foreign = None;
+        for prefix in &self.prefixes {
+            let finding = match self.stored(to, prefix).await? {
+                Some(stored) => Some(stored),
+                None => match self.examine(to, prefix).await? {
+                    Some(found) => self.store_first(to, prefix, &found).await?.or(Some(found)),
+                    None => None,
+                },
+            };
+            if let Some(Finding::Foreign { key, .. }) = finding {
+                foreign.get_or_insert(key);
+            }
+        }
+        Ok(foreign)
+    }
+
+    /// Does the same for an edit that no pod has yet. It writes nothing among foreign keys.
+    pub(super) async fn preview(&self, to: &OpenServer) -> Result<Option<String>, Error> {
+        let mut new = Vec::new();
+        for prefix in &self.prefixes {
+            match self.stored(to, prefix).await? {
+                Some(Finding::Foreign { key, .. }) => return Ok(Some(key)),
+                Some(Finding::Empty | Finding::Own) => {}
+                None => match self.examine(to, prefix).await? {
+                    Some(Finding::Foreign { key, .. }) => return Ok(Some(key)),
+                    Some(found) => new.push((prefix, found)),
+                    None => {}
+                },
+            }
+        }
+        for (prefix, found) in new {
+            self.store_first(to, prefix, &found).await?;
+        }
+        Ok(None)
+    }
+
+    /// Returns why a mover must not write to the new server without a confirmation.
+    pub(super) async fn objection(
+        &self,
+        from: &OpenServer,
+        to: &OpenServer,
+    ) -> Result<Option<String>, Error> {
+        let Some(key) = self.record(to).await? else {
+            return Ok(None);
+        };
+        if self.is_related(from, to).await? {
+            self.accept(to).await?;
+            return Ok(None);
+        }
+        Ok(Some(format!("{} {}", to.address(), describe(&key))))
+    }
+
+    /// Returns whether the new server has a partner, or is shown by the old one to have our data.
+    pub(super) async fn is_related(
+        &self,
+        from: &OpenServer,
+        to: &OpenServer,
+    ) -> Result<bool, Error> {
+        for prefix in self.prefixes.iter().chain(&self.marked) {
+            if read_owners(to, prefix, self.file).await?.has_partner() {
+                return Ok(true);
+            }
+            // The app may have come to the old server in spite of its keys, because the one before was dead.
+            let finding = self.stored(to, prefix).await?;
+            if matches!(finding, Some(Finding::Foreign { .. }))
+                && finding == self.stored(from, prefix).await?
+            {
+                return Ok(true);
+            }
+            // The lineage outlasts our entry among the owners.
+            let Some(found) = LineageMarker::read(to, prefix).await? else {
+                continue;
+            };
+            let own = LineageMarker::read(from, prefix).await?;
+            if own.is_some_and(|own| own.id == found.id) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Takes the keys on the new server as ours from now on.
+    pub(super) async fn accept(&self, to: &OpenServer) -> Result<(), Error> {
+        for prefix in &self.prefixes {
+            if let Some(Finding::Foreign { .. }) = self.stored(to, prefix).await?
+                && let Some(write) = self.write(prefix, &Finding::Own)
+            {
+                to.query::<()>(&write).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the app return to the server that it leaves, also if no leader has marked that server. Foreign keys stay
+    /// foreign.
+    pub(super) async fn allow_return(&self, from: &OpenServer) {
+        for prefix in &self.prefixes {
+            let stored = self.store_first(from, prefix, &Finding::Own).await;
+            stored.or_log("mark the keys on the old server as ours");
+        }
+    }
+
+    /// Returns `None` if the file has no identity, or if the user may not search the keys. No mover can
+    /// overwrite a key without that permission.
+    async fn examine(&self, to: &OpenServer, prefix: &str) -> Result<Option<Finding>, Error> {
+        if self.file.installation.is_none() {
+            return Ok(None);
+        }
+        if self.has_marker(to).await? {
+            return Ok(Some(Finding::Own));
+        }
+        let pattern = escape(prefix) + "*";
+        let mut scan = Scan::default();
+        loop {
+            let page = scan.next_bytes(&mut to.connection.clone(), &pattern).await;
+            let Some((keys, is_last)) = to.unless_denied(page)? else {
+                return Ok(None);
+            };
+            let is_foreign =
+                |key: &&Vec<u8>| !is_agents(key) && !has_prefix(key, self.other_prefixes);
+            if let Some(key) = keys.iter().find(is_foreign) {
+                return Ok(Some(Finding::Foreign {
+                    key: printable(key),
+                    id: uuid::Uuid::new_v4().simple().to_string(),
+                }));
+            }
+            if is_last {
+                return Ok(Some(Finding::Empty));
+            }
+        }
+    }
+
+    async fn has_marker(&self, to: &OpenServer) -> Result<bool, Error> {
+        for prefix in self.prefixes.iter().chain(&self.marked) {
+            let owners = read_owners(to, prefix, self.file).await?;
+            if !owners.has_contained_self() && !owners.has_partner() {
+                continue;
+            }
+            // Beside another finding, the entry has come with the new pods.
+            if matches!(self.stored(to, prefix).await?, None | Some(Finding::Own)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn stored(&self, to: &OpenServer, prefix: &str) -> Result<Option<Finding>, Error> {
+        let Some(key) = self.key(prefix) else {
+            return Ok(None);
+        };
+        let text: Option<String> = to.query_if_allowed(&command("GET", key)).await?.flatten();
+        Ok(text.and_then(|text| serde_json::from_str(&text).or_log("parse a stored finding")))
+    }
+
+    /// Returns the finding that counts, which is that of another agent if it was earlier.
+    async fn store_first(
+        &self,
+        to: &OpenServer,
+        prefix: &str,
+        finding: &Finding,
+    ) -> Result<Option<Finding>, Error> {
+        if let Some(mut write) = self.write(prefix, finding) {
+            tracing::debug!(prefix, ?finding, "has examined a prefix on a new server");
+            to.query_if_allowed::<()>(write.arg("NX")).await?;
+        }
+        self.stored(to, prefix).await
+    }
+
+    fn write(&self, prefix: &str, finding: &Finding) -> Option<redis::Cmd> {
+        let mut write = command("SET", self.key(prefix)?);
+        write.arg(json!(finding).to_string());
+        // A move may wait for its confirmation for any time.
+        if !matches!(finding, Finding::Foreign { .. }) {
+            write.arg("PX").arg(millis(RETENTION));
+        }
+        Some(write)
+    }
+
+    fn key(&self, prefix: &str) -> Option<String> {
+        let id = &self.file.installation.as_ref()?.id;
+        Some(format!("{prefix}{AGENT_INFIX}arrival:{id}"))
+    }
+}
+
+/// Describes foreign keys, as the rest of a sentence about their server.
+pub(super) fn describe(key: &str) -> String {
+    format!(
+        "has keys without this app's marker, such as {key}, which may belong to another environment"
+    )
+}
+
+/// Leaves out locks. Vona has those of all environments in database 0, and none of them lasts.
+fn prefixes_of(open: &Switchover, file: &AgentFile) -> Vec<String> {
+    open.clients
+        .iter()
+        .filter(|client| client.contents(file.app.framework) != RoleContents::Locks)
+        .flat_map(|client| client.copied.iter().chain(&client.emptied))
+        .cloned()
+        .collect()
+}
+
+fn prefixes_coming_to(server: &str, file: &AgentFile) -> Vec<String> {
+    let moved = file
+        .moves
+        .iter()
+        .filter(|open| open.to.server() == server)
+        .flat_map(RoleMove::prefixes);
+    let switched = file
+        .switchovers
+        .open
+        .iter()
+        .filter(|open| open.to.server == server)
+        .flat_map(|open| prefixes_of(open, file));
+    moved.chain(switched).collect()
+}
