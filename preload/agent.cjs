@@ -68,7 +68,7 @@ class AgentLink {
   send() {
     if (!this.socket) this.connect();
     if (!this.socket) return;
-    const text = JSON.stringify(this.report());
+    const text = JSON.stringify({ ...this.report(), redis: require('./adoption.cjs').report });
     if (text !== this.sent) this.socket.write(`${text}\n`);
     this.sent = text;
   }

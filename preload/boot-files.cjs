@@ -120,9 +120,8 @@ function readBoot() {
   if (boot.takesOver !== undefined && !strings(boot.takesOver)) refuse('takesOver', 'is not a list of schedules');
   if (boot.fixedPrefixes !== undefined && !strings(boot.fixedPrefixes)) refuse('fixedPrefixes', 'is not a list of names');
   const { app, framework, roles, configFrom = [], configMerge = false, guardsStartups = false, takesOver = [] } = boot;
-  const assumesDatabase = boot.assumesDatabase === true;
-  const { defaultRole, borrowing, fixedPrefixes = [] } = boot;
-  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, assumesDatabase, defaultRole, borrowing, fixedPrefixes };
+  const { adoption, defaultRole, borrowing, fixedPrefixes = [] } = boot;
+  return { dir, app, framework, roles, configFrom, configMerge, guardsStartups, takesOver, adoption, defaultRole, borrowing, fixedPrefixes };
 }
 
 /** Returns the user's configuration: the variable in the pod template, and over it the files of `configFrom`. */

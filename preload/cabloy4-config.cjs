@@ -5,7 +5,7 @@
 const path = require('path');
 const { ENV, StartupError, expectObject, merge, orExit, readFor, readJson, userConfig } = require('./boot-files.cjs');
 const { attempt, onWorkerClass } = require('./hooks.cjs');
-const { FAIL_FAST, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+const { FAIL_FAST, readRoles, toRedisOptions } = require('./redis-options.cjs');
 
 /** `require('module')` would also load the loader of ES modules, in each process of the container. */
 const Module = module.constructor;
@@ -22,12 +22,13 @@ function configuredClients() {
   return Object.values(redis.clients || {}).map(client => Object.assign({}, redis.default, client));
 }
 
-/** Returns what is merged into the app's own configuration: {config, clients, secrets}. */
+/** Returns what is merged into the app's own configuration: {config, clients, locks, secrets, boot}. */
 function eggConfig(boot) {
   const secrets = new Set();
   const config = userConfig(boot, 'EGG_APP_CONFIG', secrets);
   const roles = readRoles(boot, secrets);
   const clients = {};
+  let locks = [];
   for (const [role, { file, client, masters }] of roles) {
     if (client) {
       clients[role] = toRedisOptions(client);
@@ -37,18 +38,14 @@ function eggConfig(boot) {
     const taken = names.slice(1).find(name => roles.has(name));
     if (taken) throw new StartupError(file, `its masters need the client ${taken}, which is a role too`, 'rename that role in the CabloyCluster');
     masters.forEach((master, i) => { clients[names[i]] = toRedisOptions(master, masters.length > 1 ? FAIL_FAST : {}); });
-    merge(config, { queue: { redlock: { clients: names } } });
+    locks = names;
   }
-  // `applyClients` sets the databases, after it has read those of the image.
-  for (const name of Object.keys(clients)) {
-    if (boot.borrowing) clients[name].cabloyClient = name;
-    merge(config, { redis: { clients: { [name]: Object.assign({}, clients[name], { db: undefined }) } } });
-  }
+  for (const name of boot.borrowing ? Object.keys(clients) : []) clients[name].cabloyClient = name;
   for (const [module, name] of boot.takesOver.map(native => native.split('.'))) {
     // CabloyJS does not start with a schedule that has no bean, and the app may not have this schedule.
     merge(config, { modules: { [module]: { schedules: { [name]: { disable: true, bean: name } } } } });
   }
-  return { config, clients, secrets, app: boot.app, assumesDatabase: boot.assumesDatabase, defaultRole: boot.defaultRole };
+  return { config, clients, locks, secrets, boot };
 }
 
 /** Checks the app's name, which CabloyJS reads from package.json. */
@@ -159,18 +156,8 @@ function hookLoader(loader, filename, readBoot4, drain) {
 }
 
 /** Replaces the server settings of the image. */
-function applyClients(config, { clients, secrets, app, assumesDatabase, defaultRole }) {
-  if (defaultRole) require('./cabloy4.cjs').applyDefault(config.redis, clients, defaultRole);
-  for (const name of assumesDatabase ? Object.keys(clients) : []) {
-    const { db = (config.redis.default || {}).db } = config.redis.clients[name];
-    warnOfDatabase(`redis.clients.${name}.db`, db, clients[name].db);
-  }
-  // The deep merge could have kept keys of the image inside `tls` and `redisOptions`.
-  for (const name of Object.keys(clients)) Object.assign(config.redis.clients[name], clients[name]);
-  // An image without client auth keeps sessions in client cache. Here their keys get the prefix of CabloyJS' own
-  // template.
-  const auth = clients.auth && config.redis.clients.auth;
-  if (auth && !auth.keyPrefix) auth.keyPrefix = `auth_${app}:`;
+function applyClients(config, { clients, locks, secrets, boot }) {
+  if (Object.keys(clients).length > 0) require('./cabloy4-clients.cjs').placeClients(boot, config, clients, locks);
   // egg writes its configuration into the folder `run`, except for these keys.
   const ignore = config.dump && config.dump.ignore;
   if (ignore instanceof Set) secrets.forEach(key => ignore.add(key));

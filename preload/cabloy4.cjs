@@ -196,32 +196,6 @@ function watch(app, drain) {
 }
 
 /**
- * @param {any} settings Settings that egg-redis gives to each client.
- * @returns {boolean} Whether they name another server than the one on a developer's computer, which no pod has.
- */
-function namesOwnServer({ host, port, path, sentinels, nodes }) {
-  const isLocal = ['127.0.0.1', 'localhost', '::1'].includes(host || 'localhost') && Number(port || 6379) === 6379;
-  return !isLocal || Boolean(path || sentinels || nodes);
-}
-
-/**
- * Gives the connection `default` to the clients that have neither a role nor a server.
- * @param {{default?: any, clients: Record<string, any>}} redis Configuration of egg-redis.
- * @param {Record<string, any>} roles Clients of the roles.
- * @param {string} defaultRole Role that has the connection `default`.
- */
-function applyDefault(redis, roles, defaultRole) {
-  if (namesOwnServer(redis.default || {})) return;
-  for (const [name, client] of Object.entries(redis.clients)) {
-    const hasServer = !client || ['host', 'port', 'path', 'sentinels', 'nodes'].some(field => client[field]);
-    if (name in roles || hasServer) continue;
-    Object.assign(client, roles[defaultRole], client.db === undefined ? {} : { db: client.db });
-    // The role may get a server of its own later, and these clients do not follow it.
-    if (client.cabloyClient) client.cabloyClient = 'default' in roles ? null : 'default';
-  }
-}
-
-/**
  * Hooks the lock under which a startup with `debounce` runs.
  * @param {any} app
  * @param {{guardsStartups: boolean}} boot
@@ -268,4 +242,4 @@ function hookStartups(app, { guardsStartups }) {
   );
 }
 
-module.exports = { applyDefault, hookStartups, watch };
+module.exports = { hookStartups, watch };

@@ -24,11 +24,12 @@ const { log } = require('./hooks.cjs');
  * @typedef {object} Contents
  * @property {Record<string, {number: number, location: Location}>} active
  * @property {{register: string, to: Location, clients: {name: string}[], stage: {name: string}}[]} open Switchovers.
+ * @property {Record<string, 'Follows' | 'Stays'>} adoption What the operator knows of the clients that it takes over.
  * @property {{from: object, data: {jobs?: {prefix: string}}, unused?: boolean}[]} moves
  */
 
 /** @type {Contents} Without the file, each client uses the server of its pod. */
-const NOTHING = { active: {}, open: [], moves: [] };
+const NOTHING = { active: {}, open: [], adoption: {}, moves: [] };
 
 class LeaderFile {
   /**
@@ -65,9 +66,9 @@ class LeaderFile {
     const { ino, mtimeMs, size } = fs.statSync(this.path);
     const version = `${ino} ${mtimeMs} ${size}`;
     if (version !== this.version) {
-      const { switchovers = {}, moves = [] } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
+      const { switchovers = {}, moves = [], floor = {} } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
       const { active = {}, open = [] } = switchovers;
-      this.contents = { active, open, moves };
+      this.contents = { active, open, adoption: floor.adoption || {}, moves };
       this.version = version;
     }
     return this.contents;

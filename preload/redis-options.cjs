@@ -135,11 +135,12 @@ function toRedisOptions(spec, extra) {
   return client;
 }
 
-/** Warns if the app gets database 0, which is the default of the resource, and its own setting names another. */
-function warnOfDatabase(setting, own, given) {
-  if (given !== 0 || !(Number(own) > 0)) return;
-  process.stderr.write(`cabloy: warning: the app's ${setting} is ${own}, but the CabloyCluster gives it database 0; `
-    + `write db: ${own} there to keep its jobs and sessions, or db: 0 if you mean that\n`);
+/** Returns the options of a client with each one that determines the server, so that no merge can add another. */
+function ownOptions(written) {
+  const options = Object.assign({}, CLIENT, { keyPrefix: written.keyPrefix || '' });
+  for (const key of Object.keys(CLIENT)) if (written[key] !== undefined) options[key] = written[key];
+  const [address] = options.nodes || [options];
+  return Object.assign(options, { host: address.host || 'localhost', port: Number(address.port || DEFAULT_PORT), db: Number(options.db) || 0 });
 }
 
-module.exports = { DEMOTED, FAIL_FAST, completeAddress, readRoles, toRedisOptions, warnOfDatabase };
+module.exports = { DEMOTED, FAIL_FAST, completeAddress, ownOptions, readRoles, toRedisOptions };

@@ -2,10 +2,9 @@
 // @ts-nocheck
 'use strict';
 
-const fs = require('fs');
 const { ENV, StartupError, isObject, merge, orExit, readFor, userConfig } = require('./boot-files.cjs');
 const { patch } = require('./hooks.cjs');
-const { DEMOTED, readRoles, toRedisOptions, warnOfDatabase } = require('./redis-options.cjs');
+const { DEMOTED, readRoles, toRedisOptions } = require('./redis-options.cjs');
 
 /** Variables that each Vona app declares in its build. */
 const VONA_ENV = ['REDIS_DEFAULT_HOST', 'REDIS_DEFAULT_PORT', 'REDIS_DEFAULT_PASSWORD', 'REDIS_DEFAULT_DB'];
@@ -19,8 +18,11 @@ const VONA_CONFIG = 'CABLOY_APP_CONFIG';
  */
 const NOT_MERGED = 'cabloy-app-config-is-not-merged.invalid';
 
-/** Database that the pod names. The resource replaces it. */
-const OWN_DATABASE = ENV.REDIS_DEFAULT_DB;
+/** Values that the pod has. The resource replaces them. */
+const OWN_ENV = Object.fromEntries(VONA_ENV.concat(VONA_CONFIG).map(key => [key, ENV[key]]));
+
+/** Values that `process.env` shows while the app's configuration runs with other settings than the resource's. */
+let substitutes;
 
 /** Roles whose fixed prefix consists of the role and the app. That of the others is empty. */
 const VONA_PREFIXED = ['default', 'cache', 'io', 'summer', 'model', 'worker'];
@@ -40,15 +42,6 @@ function vonaEnv(boot) {
   // Without role `default`, clients without a role use the server in the image.
   if (boot.roles.includes('default')) env.REDIS_DEFAULT_HOST = NOT_MERGED;
   return { env };
-}
-
-/** Returns the database that the pod names, or else the one that Vona's builder has written into the main script. */
-function vonaDatabase() {
-  try {
-    return OWN_DATABASE || /REDIS_DEFAULT_DB["']?\s*:\s*["'`](\d+)/.exec(fs.readFileSync(process.argv[1], 'latin1'))[1];
-  } catch (_) {
-    return undefined;
-  }
 }
 
 const notDeclared = () => new StartupError(`environment variable ${VONA_CONFIG}`, "is not declared in the app's build",
@@ -158,7 +151,7 @@ function provideEnv(keys, read, checkDeclared, isMerged) {
   for (const key of keys) {
     const get = () => {
       recordRequest(key);
-      return valueOf(key);
+      return substitutes ? substitutes[key] : valueOf(key);
     };
     Object.defineProperty(provided, key, { get });
   }
@@ -173,10 +166,7 @@ function install(boot, app) {
     const now = readVona();
     return now && vonaEnv(now);
   };
-  if (app && orExit(readEnv) && boot.assumesDatabase) {
-    const role = orExit(() => readRoles(boot, new Set())).get('default');
-    if (role) warnOfDatabase('REDIS_DEFAULT_DB', vonaDatabase(), role.client.db || 0);
-  }
+  if (app) orExit(readEnv);
 
   const hasOwnConfig = ENV[VONA_CONFIG] !== undefined;
   let merged = false;
@@ -191,15 +181,35 @@ function install(boot, app) {
   if (!boot) return;
 
   const configure = (built, env) => {
-    const role = boot.assumesDatabase && !(app && vonaDatabase()) && orExit(() => readRoles(boot, new Set())).get('default');
-    if (role) warnOfDatabase('REDIS_DEFAULT_DB', OWN_DATABASE || built.REDIS_DEFAULT_DB, role.client.db || 0);
     // Vona has read the variables of the container, which workers must inherit as they are.
     for (const key of VONA_ENV.concat(VONA_CONFIG)) {
       if (key in built && valueOf(key) !== undefined) env[key] = valueOf(key);
     }
     merged = boot.configMerge && (hasOwnConfig || !(VONA_CONFIG in built));
-    if (!boot.configMerge && (boot.borrowing || boot.fixedPrefixes.length > 0)) return () => clientSettings(boot);
-    return merged ? () => orExit(() => vonaConfig(boot)) : undefined;
+    const pick = read => Object.fromEntries(VONA_ENV.map(key => [key, read(key)]));
+    const ownValue = key => (OWN_ENV[key] === undefined ? built[key] : OWN_ENV[key]);
+    return async (parts, runFiles) => {
+      const evaluate = async variables => {
+        const before = Object.assign({}, env);
+        substitutes = Object.assign({ [VONA_CONFIG]: ownValue(VONA_CONFIG) }, variables);
+        for (const key of Object.keys(substitutes)) if (key in built) env[key] = substitutes[key];
+        try {
+          return await runFiles();
+        } finally {
+          substitutes = undefined;
+          Object.assign(env, before);
+        }
+      };
+      const hasMerged = boot.configMerge && VONA_CONFIG in built;
+      const sources = { parts, used: pick(key => env[key]), own: pick(ownValue), evaluate, hasMerged };
+      const placed = await require('./vona-clients.cjs').placeClients(boot, sources).catch(error => orExit(() => { throw error; }));
+      let config = {};
+      if (merged) config = orExit(() => vonaConfig(boot));
+      else if (!boot.configMerge) config = clientSettings(boot);
+      // Locks that stay on their server keep their database too.
+      if (merged && placed.redis.clients.redlock) delete config.modules['a-redlock'].base.options;
+      return merge(config, placed);
+    };
   };
   require('./vona.cjs').install(configure, app);
 }

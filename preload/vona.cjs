@@ -11,9 +11,33 @@ const { attempt, giveUp, log, onWorkerClass, patch, reportMissing } = require('.
  * @callback Configure Corrects the variables that Vona has read.
  * @param {Record<string, string>} built Variables of the build.
  * @param {Record<string, string>} env Variables of the app.
- * @returns {(() => object) | undefined} Reader of the configuration to merge, unless the app merges it itself or needs
- *   none.
+ * @returns {Complete}
  */
+
+/**
+ * @callback Complete
+ * @param {any[]} parts What the app's files of configuration have returned.
+ * @param {() => Promise<any[]>} runFiles Runs them again.
+ * @returns {Promise<object>} The configuration to merge after them.
+ */
+
+/**
+ * Vona calls each file of the configuration in order, and then merges their results.
+ * @param {((...args: any[]) => any)[]} files
+ * @param {Complete} complete
+ */
+function withLastFile(files, complete) {
+  /** @type {any[]} */
+  const results = [];
+  const recording = files.map(
+    (file, index) =>
+      (/** @type {any[]} */ ...args) =>
+        (results[index] = file(...args)),
+  );
+  const last = async (/** @type {any[]} */ ...args) =>
+    complete(await Promise.all(results), () => Promise.all(files.map(file => file(...args))));
+  return [...recording, last];
+}
 
 /** A worker thread gets no signals, and has no socket to the agent. */
 const isMainThread = () => require('worker_threads').isMainThread;
@@ -110,19 +134,19 @@ function install(configure, isApp) {
   function set(app) {
     Object.defineProperty(globalThis, '__app__', { value: app, writable: true, enumerable: true });
     isFound = true;
-    /** @type {(() => object) | undefined} */
-    let read;
+    /** @type {Complete | undefined} */
+    let complete;
     const canMerge = patch(
       'Redis settings',
       () => app.options,
       'config',
       async load => {
         const files = await load();
-        return read ? { default: [...files.default, read] } : files;
+        return complete ? { default: withLastFile(files.default, complete) } : files;
       },
     );
     if (canMerge)
-      read = attempt('Redis settings', () =>
+      complete = attempt('Redis settings', () =>
         configure(/** @type {any} */ (globalThis).__bootstrapOptions__.env, app.options.env),
       );
     if (!isMainThread()) return;

@@ -139,9 +139,16 @@ impl Agent {
 
         // The pod
         let environment = pod.identity.environment.clone();
+        let processes = pod.processes.subscribe();
         tasks.spawn(
             "files",
-            reload::watch_files(options.config_paths(), environment, config, signing),
+            reload::watch_files(
+                options.config_paths(),
+                environment,
+                processes,
+                config,
+                signing,
+            ),
         );
         let worker_seen = app_worker.subscribe();
         let uptime_source = Arc::clone(&commands);

@@ -403,7 +403,7 @@ mod tests {
 
     #[test]
     fn only_an_error_of_a_workload_stands_for_the_lack_of_pods() {
-        for other in [OperatorDown, ProblemKind::OtherDatabase] {
+        for other in [OperatorDown, ProblemKind::DataNotMoved] {
             let findings = diagnosed(&[ProblemKind::NoPod, other], &agent(&[true], None));
             assert_eq!(lines(&findings), [other.as_str(), "NoPod"]);
         }

@@ -1,5 +1,6 @@
 //! Concepts that resource, files and reports share.
 
+pub mod adoption;
 pub mod agent_version;
 pub mod condition;
 pub mod enums;

@@ -251,7 +251,7 @@ pub struct CabloyClusterSpec {
     /// How changes of this resource reach running pods. Default: by a rolling update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<Rollout>,
-    /// What happens to the injected fields of the workloads when this resource is deleted. Default `Withdraw`.
+    /// What happens to the injected fields of the workloads when this resource is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
     /// What remains of former names after they were translated.
@@ -349,11 +349,11 @@ pub enum OnRedisChange {
 }
 
 /// What happens to the injected fields of the workloads when this resource is deleted. `Withdraw`: the operator
-/// removes them, which restarts the pods. `Orphan`: they stay, and agents keep running schedules. Default `Withdraw`.
-#[derive(JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// removes them all. `Orphan`: they stay, and agents keep running schedules. Default: the agent is removed, and the
+/// Redis settings and `configFrom` stay if the app needs them.
+#[derive(JsonSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeletionPolicy {
     /// The operator removes the fields, which restarts the pods.
-    #[default]
     Withdraw,
     /// The fields stay, and the pods continue.
     Orphan,

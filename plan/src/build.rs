@@ -1,6 +1,7 @@
 //! Renders all objects to write: the `ConfigMaps` of the roles and of the agents, and for each workload its injected
 //! fields and its boot `ConfigMap`. It writes nothing itself: the operator applies the result.
 
+pub(crate) mod adoption;
 mod agent_file;
 mod agent_resources;
 mod app_port;
@@ -32,16 +33,19 @@ use cabloy_crds::object_names::RELOADER_IGNORE;
 use cabloy_crds::{
     agent_config::{AgentFile, Schedule, to_text},
     digest::hex,
-    names::{AGENT_FILE, CLIENT_FILE, DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES, LEADER_FILE},
+    names::{AGENT_FILE, DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES, LEADER_FILE},
+    resource::DeletionPolicy,
+    switchover::Stage,
 };
 use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
-use kube_core::ObjectMeta;
+use kube_core::{ObjectMeta, ResourceExt};
 use serde_json::Value;
 
+pub use adoption::adoption_advice;
 pub use agent_resources::is_quota_used_up;
 pub use app_port::{UndeclaredPort, undeclared_ports};
-pub(crate) use boot_config_map::wanted_clients;
 pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
+pub(crate) use boot_config_map::{has_preload, wanted_clients};
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
@@ -62,7 +66,7 @@ use crate::{
     limits::MAX_FILES,
     observed::ObservedState,
     request_receipts::settle_requests,
-    validate::{ClusterRef, Requests, ValidatedCluster, Watched, size},
+    validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, Watched, size},
     workload::{LiveWorkload, WorkloadRef},
 };
 
@@ -139,6 +143,8 @@ pub enum WorkloadPlan {
 pub struct Prepared {
     /// `ConfigMaps` to write.
     pub config_maps: Vec<ConfigMap>,
+    /// Names of those that no pod mounts, so that the workloads do not depend on them.
+    pub unmounted: Vec<String>,
     /// Names of the operator's `ConfigMaps` that are not used any more.
     ///
     /// A revision that the watch has not received yet may use a boot `ConfigMap`. So the operator checks
@@ -148,6 +154,8 @@ pub struct Prepared {
     pub workloads: Vec<(WorkloadRef, WorkloadPlan)>,
     /// Workloads that the resource no longer lists, or whose owner forbids the injected fields.
     pub released_workloads: Vec<WorkloadRef>,
+    /// Policy that the resource has written for them.
+    pub deletion_policy: Option<DeletionPolicy>,
     /// Hash of the agents' files, if there are agents.
     pub agent_files_hash: Option<String>,
     /// Hash of the file that only the leader needs.
@@ -183,18 +191,17 @@ pub fn build(
     observed: &ObservedState,
     settings: &Settings,
 ) -> Result<Prepared, BuildError> {
+    let validated = &*adoption::with_adopted_clients(validated, observed);
     let identity = &validated.identity;
-    let mut config_maps = Vec::new();
-    let mut role_files = Vec::new();
-    for role in &validated.roles {
-        let data = role_config_map::files(role)?;
-        role_files.push((role.name.as_str(), data[CLIENT_FILE].clone()));
-        config_maps.push(config_map(
-            identity,
-            role_config_map(&identity.name, &role.name),
-            data,
-        ));
-    }
+    let mut config_maps = role_config_maps(identity, &validated.roles)?;
+    let role_files: Vec<_> = validated
+        .roles
+        .iter()
+        .map(|role| Ok((role.name.as_str(), to_text(&role.file)?)))
+        .collect::<serde_json::Result<_>>()?;
+    let implied = role_config_maps(identity, &validated.implied_roles)?;
+    let unmounted = implied.iter().map(ResourceExt::name_any).collect();
+    config_maps.extend(implied);
     let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
     let boot = boot_config_map::boot(validated, fixed_prefixes.as_ref())?;
     let switchovers = switchovers::plan(validated, &boot.clients, observed);
@@ -206,7 +213,8 @@ pub fn build(
         )?),
         None => None,
     };
-    let former_files = former_secrets::needed_files(&moves, file.as_ref(), &names);
+    let former_files =
+        former_secrets::needed_files(&moves, &validated.adopted, file.as_ref(), &names);
     let mut agent_files_hash = None;
     let mut leader_file_hash = None;
     if let Some(file) = file {
@@ -267,14 +275,27 @@ pub fn build(
         .map(|_| signing_secret(&identity.name));
     Ok(Prepared {
         config_maps,
+        unmounted,
         unneeded,
         workloads,
         released_workloads,
+        deletion_policy: validated.deletion_policy,
         agent_files_hash,
         leader_file_hash,
         signing_secret,
         moves,
     })
+}
+
+fn role_config_maps(
+    identity: &ClusterRef,
+    roles: &[ResolvedRole],
+) -> serde_json::Result<Vec<ConfigMap>> {
+    let of_role = |role: &ResolvedRole| {
+        let name = role_config_map(&identity.name, &role.name);
+        Ok(config_map(identity, name, role_config_map::files(role)?))
+    };
+    roles.iter().map(of_role).collect()
 }
 
 /// Returns the claimed workloads that the resource no longer lists, or whose owner forbids the injected fields.
@@ -331,6 +352,28 @@ pub fn build_requests(
             (text, leader_text),
             observed,
         )],
+        ..Prepared::default()
+    })
+}
+
+/// Withdraws each permit for a switchover, because no resource is left that could record its commit. Returns `None` if
+/// nothing changes.
+#[must_use]
+pub fn build_withdrawal(identity: &ClusterRef, observed: &ObservedState) -> Option<Prepared> {
+    let mut file = observed.agent_file.clone()?;
+    for open in &mut file.switchovers.open {
+        if let Some(permit) = open.stage.permit() {
+            open.stage = Stage::Withdrawing(permit.to_owned());
+        }
+    }
+    if observed.agent_file.as_ref() == Some(&file) {
+        return None;
+    }
+
+    let texts = texts(file).ok()?;
+    Some(Prepared {
+        agent_files_hash: Some(hex(&[texts.0.as_bytes(), texts.1.as_bytes()], 16)),
+        config_maps: vec![agent_files_config_map(identity, texts, observed)],
         ..Prepared::default()
     })
 }

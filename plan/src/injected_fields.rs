@@ -97,7 +97,7 @@ impl InjectedFields {
     }
 
     /// Adds the fields to a pod template that has none of them.
-    pub(crate) fn add_to(&self, template: &mut Value) {
+    pub fn add_to(&self, template: &mut Value) {
         add(template, &self.0, "");
     }
 

@@ -22,6 +22,7 @@ pub mod pod_fault;
 mod pod_fields;
 mod read;
 mod redis_edit;
+mod removal;
 mod request_receipts;
 mod rollback;
 mod schema;
@@ -33,9 +34,9 @@ mod workload;
 pub use build::{
     Blocked, BuildError, ChangedImage, DueStartup, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RUNNER,
     RoleMoves, Settings, SwitchoverReports, Switchovers, UndeclaredPort, WorkloadNotice,
-    WorkloadPlan, agent_update_advice, build, build_requests, changed_images, due_startups,
-    is_quota_used_up, labels, pods_in_the_way, pods_on_old_server, progress, refusal_hint,
-    undeclared_ports,
+    WorkloadPlan, adoption_advice, agent_update_advice, build, build_requests, build_withdrawal,
+    changed_images, due_startups, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server,
+    progress, refusal_hint, undeclared_ports,
 };
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;
@@ -47,6 +48,7 @@ pub use pod::{AgentPod, REPLACEMENT_TIME};
 pub use pod_fields::{app_container, revision};
 pub use read::{ReadError, StoredCluster, read_file};
 pub use redis_edit::{edit_id, edit_step, test_edit};
+pub use removal::{KeptSettings, Removal, plan_removal};
 pub use request_receipts::settle_requests;
 pub use rollback::earlier_release;
 pub use validate::{

@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use cabloy_crds::adoption::ClientsReport;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::RoleConnection;
 use cabloy_crds::resource::WorkloadKind;
@@ -200,6 +201,15 @@ impl ObservedState {
         let beyond =
             |all: i64, known| usize::try_from(all).map_or(0, |all| all.saturating_sub(known));
         beyond(progress.available, ready).min(beyond(progress.total, injected.len()))
+    }
+
+    /// Returns what the processes in these pods report about their Redis clients.
+    pub(crate) fn client_reports<'a>(
+        &'a self,
+        pods: impl IntoIterator<Item = &'a AgentPod>,
+    ) -> impl Iterator<Item = &'a ClientsReport> {
+        pods.into_iter()
+            .filter_map(|pod| self.reports.get(&pod.uid)?.status()?.redis_clients.as_ref())
     }
 
     /// Returns the error of the app's health check, if the pod's agent reports it as a problem.

@@ -24,7 +24,7 @@ use serde_json::json;
 
 use self::{borrowed::BorrowedServers, results::TestResults};
 use crate::{
-    build::{RoleMoves, incoming_keys, progress},
+    build::{RoleMoves, adoption::with_adopted_clients, incoming_keys, progress},
     observed::ObservedState,
     validate::{RedisEdit, Requests, ResolvedRole, ValidatedCluster, validate},
 };
@@ -50,6 +50,7 @@ pub fn test_edit(
         _ => return apply_settings(wanted, RedisEdit::default()),
     };
 
+    let wanted = with_adopted_clients(&wanted, observed).into_owned();
     let edit = Edit::new(wanted, file, observed);
     match edit.preflight(requests) {
         Preflight::Pending(held) => edit.hold(held, None),

@@ -35,7 +35,7 @@ use cabloy_crds::{
     request_path,
     resource::{
         Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
-        StartupRun,
+        Rollout, StartupRun,
     },
 };
 use cabloy_redlock::Timing;
@@ -51,6 +51,7 @@ pub use role_data::RoleData;
 pub use roles::ResolvedRole;
 
 use self::config_merge::resolve;
+use crate::build::adoption::AdoptedClients;
 use crate::error::ValidationError;
 use crate::workload::WorkloadRef;
 
@@ -166,6 +167,8 @@ pub struct ValidatedCluster {
     pub workloads: Vec<Workload>,
     /// Redis roles, sorted by name.
     pub roles: Vec<ResolvedRole>,
+    /// Further roles of an app with one connection. They have a `ConfigMap`, and role `default` does their work.
+    pub implied_roles: Vec<ResolvedRole>,
     /// Jobs and messages that move when somebody edits the server of a role.
     pub role_data: Vec<RoleData>,
     /// Settings of the agent. `None` if the agent is disabled.
@@ -184,8 +187,8 @@ pub struct ValidatedCluster {
     pub notifications: Option<agent_config::Notifications>,
     /// Original startup tasks, by name. A task's default revision contains a hash of its original.
     pub tasks: BTreeMap<String, cabloy_crds::resource::StartupTask>,
-    /// Whether workloads keep the injected fields after the resource is deleted.
-    pub deletion_policy: DeletionPolicy,
+    /// What happens to the injected fields when the resource is deleted, if it says so.
+    pub deletion_policy: Option<DeletionPolicy>,
     /// Whether the operator restarts pods after a change of the app's Redis configuration.
     pub on_redis_change: OnRedisChange,
     /// Guard of the native schedules. `None` if they are not guarded.
@@ -200,6 +203,8 @@ pub struct ValidatedCluster {
     pub requests: CheckedRequests,
     /// State of an edit of the Redis settings. [`crate::test_edit`] sets it.
     pub redis_edit: RedisEdit,
+    /// Clients that the resource takes over. The steps that see the cluster set them.
+    pub(crate) adopted: AdoptedClients,
 }
 
 impl ValidatedCluster {
@@ -245,6 +250,13 @@ impl ValidatedCluster {
              it), or correct its name",
             key.name, key.key
         ))
+    }
+
+    /// Returns the roles that have a `ConfigMap`, sorted by name.
+    pub fn all_roles(&self) -> impl Iterator<Item = &ResolvedRole> {
+        let mut roles: Vec<_> = self.roles.iter().chain(&self.implied_roles).collect();
+        roles.sort_by_key(|role| &role.name);
+        roles.into_iter()
     }
 
     /// Returns the role called `name`.
@@ -366,6 +378,7 @@ fn resolve_as_written(
         implies_merge: false,
         pause: pause(app),
         workloads,
+        implied_roles: roles::implied(app, &roles),
         roles,
         role_data,
         agent: settings,
@@ -376,17 +389,15 @@ fn resolve_as_written(
         history: history::resolve(history.as_ref()),
         notifications,
         tasks: tasks.collect(),
-        on_redis_change: rollout
-            .as_ref()
-            .and_then(|rollout| rollout.on_redis_change)
-            .unwrap_or_default(),
-        deletion_policy: deletion_policy.unwrap_or_default(),
+        on_redis_change: on_redis_change(rollout.as_ref()),
+        deletion_policy: *deletion_policy,
         guard,
         takeover,
         needs_leader,
         warnings,
         requests: CheckedRequests::default(),
         redis_edit: RedisEdit::default(),
+        adopted: AdoptedClients::default(),
     })
 }
 
@@ -510,6 +521,12 @@ fn check_port(app: &App, errors: &mut Vec<ValidationError>) {
             "is the port of the agent in the same pod: let the app listen on another port",
         ));
     }
+}
+
+fn on_redis_change(rollout: Option<&Rollout>) -> OnRedisChange {
+    rollout
+        .and_then(|rollout| rollout.on_redis_change)
+        .unwrap_or_default()
 }
 
 fn pause(app: &App) -> Option<i64> {

@@ -92,6 +92,22 @@ impl LiveWorkload {
         self.text("/metadata/resourceVersion").unwrap_or_default()
     }
 
+    pub(crate) fn created(&self) -> Option<Timestamp> {
+        self.text("/metadata/creationTimestamp")?.parse().ok()
+    }
+
+    /// Returns whether the workload was created with its injected fields, and the operator has never written to it.
+    pub(crate) fn is_copy(&self) -> bool {
+        let is_our_write = |entry: &Value| {
+            let time = entry["time"].as_str().and_then(|time| time.parse().ok());
+            entry["manager"] == FIELD_MANAGER && time >= self.created()
+        };
+        !self
+            .list("/metadata/managedFields")
+            .iter()
+            .any(is_our_write)
+    }
+
     /// Returns the generation of the spec.
     #[must_use]
     pub fn generation(&self) -> i64 {

@@ -13,6 +13,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use cabloy_crds::adoption::ClientsReport;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::names::APP_SOCKET;
 use cabloy_crds::{agent_status::Problem, problem::ProblemKind};
@@ -107,6 +108,7 @@ pub(crate) struct ProcessReport {
     /// Names of the queues that it has opened. Empty if it has too many.
     queues: Vec<String>,
     node_options: Option<NodeOptions>,
+    redis: Option<ClientsReport>,
 }
 
 /// Schedule that Redis lacks, and that a process cannot add.
@@ -155,6 +157,14 @@ impl Processes {
         self.reports
             .values()
             .find_map(|report| report.node_options.clone())
+    }
+
+    /// Returns what all processes report about their Redis clients.
+    pub(crate) fn redis_clients(&self) -> Option<ClientsReport> {
+        self.reports
+            .values()
+            .filter_map(|report| report.redis.clone())
+            .reduce(ClientsReport::and)
     }
 
     /// Returns the queues that any process has opened.

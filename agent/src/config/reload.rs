@@ -21,6 +21,7 @@ use tokio::sync::{mpsc, watch};
 
 use self::pod_revision::PodRevision;
 use self::secret_changes::{SecretSignals, follow_secrets};
+use crate::app::processes::Processes;
 use crate::app::signing::SigningKeys;
 use crate::config::files::{self, InvalidConfig, LoadedConfig, PartsCache};
 use cabloy_engine::startup::RuntimeEnvironment;
@@ -132,6 +133,7 @@ impl FolderWatcher {
 pub async fn watch_files(
     paths: ConfigPaths,
     pod: RuntimeEnvironment,
+    processes: watch::Receiver<Processes>,
     config: watch::Sender<ConfigState>,
     signing: watch::Sender<SigningKeys>,
 ) {
@@ -140,8 +142,24 @@ pub async fn watch_files(
     let secrets = SecretSignals::default();
     tokio::join!(
         reload(&paths, &pod, &app_redis, &config, &signing, &secrets),
-        Box::pin(follow_secrets(&app_redis, &config, &secrets))
+        Box::pin(follow_secrets(&app_redis, &config, &secrets)),
+        follow_kept_clients(&app_redis, processes, &secrets)
     );
+}
+
+/// Has the files read again when the app reports that a client stays in another database than its role.
+async fn follow_kept_clients(
+    app_redis: &files::AppRedis,
+    mut processes: watch::Receiver<Processes>,
+    signals: &SecretSignals,
+) {
+    while processes.changed().await.is_ok() {
+        // While the app restarts, its data stays where it was.
+        let report = processes.borrow_and_update().redis_clients();
+        if report.is_some_and(|report| app_redis.set_kept(report.kept)) {
+            signals.accepted.notify_one();
+        }
+    }
 }
 
 async fn reload(

@@ -8,6 +8,7 @@ mod problems;
 
 use std::collections::BTreeSet;
 
+use cabloy_crds::adoption::ClientsReport;
 use cabloy_crds::agent_status::{
     AgentStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem, RevisionStatus,
     ScheduleStatus, SigningStatus,
@@ -68,6 +69,7 @@ impl Overview {
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let ready_since = self.ready_since();
         let boot = self.pod.processes.borrow().boot_state(app.healthy);
+        let redis_clients = self.redis_clients();
         let mut status = AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config
@@ -95,6 +97,7 @@ impl Overview {
             startups: board.startups.clone(),
             migrating_since: self.pod.processes.borrow().migrating_since(),
             boot: Some(boot),
+            redis_clients,
             awaits,
             queues_with_failures: queues.with_failures(),
             stalling_jobs: queues.stalling_jobs(),
@@ -118,6 +121,16 @@ impl Overview {
         let processes = self.pod.processes.borrow();
         processes.report_running_startup(&mut status, jiff::Timestamp::now());
         status
+    }
+
+    /// A process connects before it serves. If none has, the preload has not found the framework, and keeps no client.
+    fn redis_clients(&self) -> Option<ClientsReport> {
+        let is_ready = self.pod.is_ready();
+        let processes = self.pod.processes.borrow();
+        if is_ready && processes.reports.is_empty() {
+            return Some(ClientsReport::default());
+        }
+        processes.redis_clients()
     }
 
     fn ready_since(&self) -> Option<jiff::Timestamp> {

@@ -29,6 +29,7 @@ pub use target::{
 pub use tracing::Tracing;
 
 use crate::files::format::Format;
+use crate::model::adoption::{Adoption, ClientStates};
 use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
@@ -353,6 +354,9 @@ pub struct OperatorState {
     /// Redis settings of the workloads.
     #[serde(default, skip_serializing_if = "is_default")]
     pub redis: RedisState,
+    /// States of the clients that the resource takes over. Only the preload reads them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub adoption: ClientStates,
     /// Servers that roles have left in their last edits. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub former_servers: Vec<FormerServer>,
@@ -737,9 +741,9 @@ pub struct BootFile {
     /// Whether a `CabloyJS` 4 app repeats a startup with `debounce` after it failed or its process died.
     #[serde(default, skip_serializing_if = "is_default")]
     pub guards_startups: bool,
-    /// Whether database 0 is only the default. Then the preload warns if the app's own setting names another.
+    /// Clients that the resource takes over. Absent without a preload, and in the files of releases up to 0.6.0.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub assumes_database: bool,
+    pub adoption: Option<Adoption>,
     /// Role that has the connection `default`. `CabloyJS` 4 uses its server for clients without a role.
     #[serde(default, skip_serializing_if = "is_default")]
     pub default_role: Option<String>,

@@ -72,8 +72,11 @@ pub const CLAIMED_BY: &str = "cabloy.io/claimed-by";
 /// Annotation of a workload: `"false"` forbids resources to change it.
 pub const INJECT: &str = "cabloy.io/inject";
 
-/// Annotation of a workload that keeps the injected fields after its resource is deleted.
+/// Annotation of a workload: the `deletionPolicy` that its resource has written, or that the resource is paused.
 pub const ON_DELETION: &str = "cabloy.io/on-deletion";
+
+/// Annotation of a workload that has lost its agent and kept its Redis settings. It says what to do.
+pub const KEPT_SETTINGS: &str = "cabloy.io/kept-settings";
 
 /// Annotation of a pod template: name of the boot `ConfigMap`.
 pub const BOOT_CONFIG_MAP: &str = "cabloy.io/boot";

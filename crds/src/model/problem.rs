@@ -312,11 +312,12 @@ problems! {
         ///
         /// Write the port in `app.port`. See `docs/reference/workloads.md#container-and-port`.
         PortUnclear: Hint, Operator, Operator, None, None, [LikelyCause];
-        /// The manifest names another Redis database than 0, and the resource names none. So the app now uses database
-        /// 0.
+        /// The app has its data in another Redis database than the resource names. Its clients stay there, and it keeps
+        /// serving.
         ///
-        /// Write that database as `db` beside the Redis host, or `db: 0` if you mean that.
-        OtherDatabase: Warning, Operator, Operator, WorkAtRisk, None;
+        /// Write the lines of the message into the resource. That moves nothing. If you want another server, edit the
+        /// resource again afterwards. To leave the data behind, write `move: None` in the role instead.
+        OtherDatabase: Error, Operator, Operator, ClusterNotReady, None;
         /// The last deploy removed injected fields, and the operator has added them again. Pods may have started
         /// without them.
         ///

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 pub use super::agent_problem::Problem;
+use crate::model::adoption::ClientsReport;
 use crate::model::agent_version;
 use crate::model::failed_ticks::FailedTicks;
 pub use crate::model::finished_run::{FinishedRun, Verdict};
@@ -66,6 +67,8 @@ pub struct AgentStatus {
     pub migrating_since: Option<Timestamp>,
     /// Progress of the app's own start.
     pub boot: Option<BootState>,
+    /// Redis clients of the app. Absent until a process has reported.
+    pub redis_clients: Option<ClientsReport>,
     /// Pods for whose attempts the leader waits, because they may still run.
     #[serde(default)]
     pub awaits: BTreeSet<AwaitedPod>,

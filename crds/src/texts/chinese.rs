@@ -182,9 +182,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::WorkloadRefused => "请在策略或配额中放行 agent 的容器，或者设置 agent.resources。",
         Kind::PortUnclear => "请在 app.port 中写明应用的端口。",
-        Kind::OtherDatabase | Kind::DatabaseIgnored => {
-            "请在 Redis 连接的 db 中写明要使用的数据库。"
-        }
+        Kind::OtherDatabase => "请把消息末尾的几行写进资源，这不会迁移任何数据。",
+        Kind::DatabaseIgnored => "请在 Redis 连接的 db 中写明要使用的数据库。",
         Kind::RemovedByDeploy => "请删掉资源清单中的空键，或者使用服务端应用。",
         Kind::NotGuaranteed => "请在 agent.resources 中写上相同的 requests 和 limits。",
         Kind::PodsNotChecked | Kind::RedisNotChecked => "请留意新 Pod 能否就绪。",

@@ -4,10 +4,11 @@ pub mod config_maps;
 mod config_sync;
 mod dry_run;
 mod ownership;
+pub mod removal;
 pub mod ungated;
 pub mod workloads;
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::{problem::ProblemKind, resource::DeletionPolicy};
 use cabloy_plan::{
     AgentPod, Blocked, ClusterRef, LiveWorkload, ObservedState, PollResult, Prepared, RoleMoves,
     WorkloadNotice, WorkloadPlan, WorkloadRef,
@@ -15,6 +16,7 @@ use cabloy_plan::{
 use kube::Client;
 
 use self::config_sync::{hash_to_sync, hash_with_moves, hash_with_switchovers, sync_pods};
+use self::removal::{Release, Removed};
 use crate::api_error::describe;
 use crate::{
     api_error::refusal,
@@ -108,7 +110,9 @@ pub struct Applied {
     /// Workloads that the resource lists, and workloads that could not be released.
     pub workloads: Vec<(WorkloadRef, WorkloadOutcome)>,
     /// Workloads from which the injected fields were removed just now.
-    pub released: Vec<WorkloadRef>,
+    pub released: Vec<(WorkloadRef, Removed)>,
+    /// `ConfigMaps` that no pod needs, and that could not be written, each with the reason.
+    pub unwritten: Vec<(String, String)>,
     /// Message of the API server if it does not allow the operator to create the signing key.
     pub signing_secret_error: Option<String>,
     /// Moves of data to other Redis servers.
@@ -138,9 +142,11 @@ pub async fn apply(
     // No `..`: the compiler reports each new field that is not applied here.
     let Prepared {
         config_maps,
+        unmounted,
         unneeded,
         workloads,
         released_workloads: to_release,
+        deletion_policy,
         agent_files_hash: agent_files,
         leader_file_hash,
         signing_secret,
@@ -148,7 +154,8 @@ pub async fn apply(
     } = prepared;
     // Pods mount the ConfigMaps and the Secret, so these come first. Then running pods are annotated. Workloads come
     // last.
-    let written = config_maps::apply(client, identity, observed, config_maps).await?;
+    let mut written = config_maps::apply(client, identity, observed, config_maps).await?;
+    let unwritten = written.take_failures(&unmounted);
     let mut writes = written.config_maps.len();
     let mut signing_refused = None;
     if let Some(name) = signing_secret {
@@ -213,13 +220,22 @@ pub async fn apply(
         log_if_blocked(&reference, &outcome);
         outcomes.push((reference, outcome));
     }
-    let released = release(client, identity, to_release, &mut outcomes).await?;
+    let released = release(
+        client,
+        identity,
+        to_release,
+        deletion_policy,
+        observed,
+        &mut outcomes,
+    )
+    .await?;
     writes += released.len();
     writes +=
         config_maps::delete_unneeded(client, identity, &outcomes, observed, &unneeded).await?;
     Ok(Applied {
         workloads: outcomes,
         released,
+        unwritten,
         signing_secret_error: signing_refused,
         moves,
         writes,
@@ -240,13 +256,22 @@ async fn release(
     client: &Client,
     identity: &ClusterRef,
     references: impl IntoIterator<Item = WorkloadRef>,
+    policy: Option<DeletionPolicy>,
+    observed: &ObservedState,
     outcomes: &mut Vec<(WorkloadRef, WorkloadOutcome)>,
-) -> Result<Vec<WorkloadRef>, Error> {
+) -> Result<Vec<(WorkloadRef, Removed)>, Error> {
     let mut released = Vec::new();
     for reference in references {
-        match workloads::remove_injection(client, identity, &reference).await {
-            Ok(true) => released.push(reference),
-            Ok(false) => {}
+        let release = Release {
+            client,
+            identity,
+            reference: &reference,
+            policy,
+            observed,
+        };
+        match release.run().await {
+            Ok(Removed::Nothing | Removed::NotYet) => {}
+            Ok(removed) => released.push((reference, removed)),
             Err(error) => {
                 let Some(message) = error.withdrawal_refusal() else {
                     return Err(error);
@@ -293,7 +318,7 @@ mod tests {
     use hyper::Method;
     use serde_json::json;
 
-    use super::workloads::{Write, remove_injection};
+    use super::workloads::Write;
     use super::*;
     use crate::fake_api;
     use cabloy_crds::object_names::CLAIMED_BY;
@@ -327,14 +352,8 @@ mod tests {
     #[tokio::test]
     async fn a_workload_that_cannot_be_released_is_named_and_stops_nothing() {
         let prepared = Prepared {
-            config_maps: Vec::new(),
-            unneeded: Vec::new(),
-            workloads: Vec::new(),
             released_workloads: vec![web()],
-            agent_files_hash: None,
-            leader_file_hash: None,
-            signing_secret: None,
-            moves: RoleMoves::default(),
+            ..Prepared::default()
         };
         let client = locked_workload("shop");
         let cache = WriteCache::default();
@@ -347,10 +366,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_workload_that_another_resource_has_claimed_meanwhile_is_left_alone() {
-        let client = locked_workload("other");
-        assert!(remove_injection(&client, &shop(), &web()).await.is_ok());
-        let client = locked_workload("shop");
-        assert!(remove_injection(&client, &shop(), &web()).await.is_err());
+        for (owner, is_left_alone) in [("other", true), ("shop", false)] {
+            let release = Release {
+                client: &locked_workload(owner),
+                identity: &shop(),
+                reference: &web(),
+                policy: None,
+                observed: &ObservedState::default(),
+            };
+            assert_eq!(release.run().await.is_ok(), is_left_alone, "{owner}");
+        }
     }
 
     #[tokio::test]

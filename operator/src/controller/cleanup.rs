@@ -11,10 +11,11 @@ use std::{
 };
 
 use cabloy_crds::{
-    object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION},
+    object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECT, KEPT_SETTINGS, ON_DELETION},
     resource::{DeletionPolicy, WorkloadKind},
+    switchover::Stage,
 };
-use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
+use cabloy_plan::{ClusterRef, ObservedState, StoredCluster, WorkloadRef, build_withdrawal};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
@@ -31,9 +32,14 @@ use serde_json::json;
 use tracing::{Instrument as _, Span};
 
 use crate::{
+    agent_poller::AgentPoller,
     controller::{
-        apply::{self, config_maps, workloads::remove_injection},
-        dereference::workload_api,
+        Error,
+        apply::{
+            self, WriteCache, config_maps,
+            removal::{Release, Removed},
+        },
+        dereference::{dereference, workload_api},
         events, pause,
     },
     watches::Stores,
@@ -55,6 +61,9 @@ const WORKLOAD_RESTORE_TIME: SignedDuration = SignedDuration::from_mins(3);
 /// Time by which the deletion of a resource can seem later than the next creation, whose time has whole seconds.
 const WATCH_DELAY: SignedDuration = SignedDuration::from_secs(2);
 
+/// Time in which agents report how a switchover has ended. After it, the old server counts as the active one.
+const WITHDRAWAL_TIME: SignedDuration = SignedDuration::from_mins(2);
+
 /// Last state of the resources that the watch has shown, by namespace and name.
 #[derive(Clone, Debug, Default)]
 pub struct SeenResources(Arc<Mutex<HashMap<(String, String), Seen>>>);
@@ -62,8 +71,8 @@ pub struct SeenResources(Arc<Mutex<HashMap<(String, String), Seen>>>);
 #[derive(Clone, Debug)]
 struct Seen {
     uid: String,
-    /// Whether workloads keep the injected fields after the resource is deleted.
-    keeps_fields: bool,
+    /// The written policy. A pause counts as `Orphan`.
+    policy: Option<DeletionPolicy>,
     at: Timestamp,
 }
 
@@ -83,13 +92,16 @@ impl SeenResources {
             uid,
             ..
         } = ClusterRef::of(cluster.meta());
-        let keeps_fields =
-            pause::is_paused(cluster) || cluster.deletion_policy == Some(DeletionPolicy::Orphan);
+        let policy = if pause::is_paused(cluster) {
+            Some(DeletionPolicy::Orphan)
+        } else {
+            cluster.deletion_policy
+        };
         self.0.lock().insert(
             (namespace, name),
             Seen {
                 uid,
-                keeps_fields,
+                policy,
                 at: Timestamp::now(),
             },
         );
@@ -99,12 +111,13 @@ impl SeenResources {
 /// Workload of a deleted resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Orphan {
+    /// It has no name and no UID if the workload has kept its settings, and its owner asks to remove them.
     cluster: ClusterRef,
     workload: WorkloadRef,
     /// UID of the workload.
     uid: String,
-    /// Whether the workload keeps the injected fields, if [`SeenResources`] does not know the resource.
-    keeps_fields: bool,
+    /// Policy that applies if [`SeenResources`] does not know the resource.
+    policy: Option<DeletionPolicy>,
     created: Timestamp,
     /// Generation of the workload.
     generation: i64,
@@ -134,6 +147,7 @@ impl Orphan {
 pub struct Cleanup {
     pub client: Client,
     pub stores: Stores,
+    pub agents: AgentPoller,
     /// Resources that exist or have existed.
     pub seen: SeenResources,
     pub recorder: Recorder,
@@ -168,7 +182,8 @@ impl Cleanup {
         }
         for orphan in orphans {
             let last_seen = self.seen.get(&orphan.cluster).map(|seen| seen.at);
-            if orphan.awaits_resource(last_seen, self.started, Timestamp::now()) {
+            let is_claimed = !orphan.cluster.uid.is_empty();
+            if is_claimed && orphan.awaits_resource(last_seen, self.started, Timestamp::now()) {
                 tracing::debug!(workload = %orphan.workload, "waits for the resource: it may come");
                 continue;
             }
@@ -196,45 +211,45 @@ impl Cleanup {
         is_done
     }
 
-    async fn release(&self, orphan: &Orphan) -> Result<(), apply::Error> {
+    async fn release(&self, orphan: &Orphan) -> Result<(), Error> {
         let Orphan {
             cluster,
             workload,
-            keeps_fields,
+            policy,
             ..
         } = orphan;
         let failed = |source| apply::Error::WithdrawWorkload {
             workload: workload.clone(),
             source: Box::new(source),
         };
+        if cluster.uid.is_empty() {
+            let cause = format!("its annotation {INJECT} forbids them");
+            return self
+                .remove(orphan, *policy, &ObservedState::default(), &cause)
+                .await
+                .map(drop);
+        }
+
         // The watch of resources may lag behind the watch of workloads. So the operator queries the API server.
         let clusters = Api::<StoredCluster>::namespaced(self.client.clone(), &cluster.namespace);
         let current = match clusters.get(&cluster.name).await {
             Ok(current) => Some(current),
             // Without the CRD, the API server answers in plain text, which `is_not_found` does not recognize.
             Err(kube::Error::Api(status)) if status.code == 404 => None,
-            Err(error) => return Err(failed(error)),
+            Err(error) => return Err(failed(error).into()),
         };
         if current.is_some_and(|current| current.metadata.uid.as_ref() == Some(&cluster.uid)) {
             tracing::debug!(%workload, "leaves the workload alone: its resource still exists");
             return Ok(());
         }
         // The last state of the resource decides. If this process has not seen it, the workload's annotation does.
-        let keeps_fields = match self.seen.get(cluster) {
-            Some(seen) if seen.uid == cluster.uid => seen.keeps_fields,
-            _ => *keeps_fields,
+        let policy = match self.seen.get(cluster) {
+            Some(seen) if seen.uid == cluster.uid => seen.policy,
+            _ => *policy,
         };
-        tracing::debug!(%workload, keeps_fields, "releases the workload: its resource is deleted");
-        if !keeps_fields {
-            if remove_injection(&self.client, cluster, workload).await? {
-                let cause = format!(
-                    "this namespace has no CabloyCluster {} that lists it",
-                    cluster.name
-                );
-                self.publish(orphan, &events::release_event(workload, &cause))
-                    .await;
-            }
-            return Ok(());
+        tracing::debug!(%workload, ?policy, "releases the workload: its resource is deleted");
+        if policy != Some(DeletionPolicy::Orphan) {
+            return self.remove_agent(orphan, policy).await;
         }
 
         tracing::info!(%workload, cluster = cluster.name, "leaves the injected fields in place");
@@ -256,12 +271,71 @@ impl Cleanup {
                 tracing::debug!(%workload, "the workload is already deleted");
                 Ok(())
             }
-            released => released.map(drop).map_err(failed),
+            released => Ok(released.map(drop).map_err(failed)?),
         }
     }
 
+    async fn remove_agent(
+        &self,
+        orphan: &Orphan,
+        policy: Option<DeletionPolicy>,
+    ) -> Result<(), Error> {
+        let cluster = &orphan.cluster;
+        let cause = format!(
+            "this namespace has no CabloyCluster {} that lists it",
+            cluster.name
+        );
+        let mut observed = ObservedState::default();
+        if policy.is_none() {
+            observed = dereference(&self.client, &self.stores, &self.agents, cluster, &[]).await?;
+        }
+        let deleted_at = self.seen.get(cluster).map_or(self.started, |seen| seen.at);
+        if observed.at.duration_since(deleted_at) > WITHDRAWAL_TIME {
+            let files = observed.agent_file.iter_mut();
+            for open in files.flat_map(|file| &mut file.switchovers.open) {
+                open.stage = Stage::Borrowing;
+            }
+        }
+
+        let removed = self.remove(orphan, policy, &observed, &cause).await?;
+        if removed == Removed::NotYet
+            && let Some(files) = build_withdrawal(cluster, &observed)
+        {
+            apply::apply(
+                &self.client,
+                &WriteCache::default(),
+                cluster,
+                &observed,
+                files,
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn remove(
+        &self,
+        orphan: &Orphan,
+        policy: Option<DeletionPolicy>,
+        observed: &ObservedState,
+        cause: &str,
+    ) -> Result<Removed, Error> {
+        let release = Release {
+            client: &self.client,
+            identity: &orphan.cluster,
+            reference: &orphan.workload,
+            policy,
+            observed,
+        };
+        let removed = release.run().await?;
+        if let Some(event) = events::release_event(&orphan.workload, &removed, cause) {
+            self.publish(orphan, &event).await;
+        }
+        Ok(removed)
+    }
+
     /// Reports a failure in an Event of the workload, because the resource does not exist any more.
-    async fn report(&self, orphan: &Orphan, error: &apply::Error) {
+    async fn report(&self, orphan: &Orphan, error: &Error) {
         let Orphan {
             cluster, workload, ..
         } = orphan;
@@ -331,10 +405,11 @@ fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>]) -> Vec<Orphan> {
         |Orphan {
              cluster, workload, ..
          }| {
-            !clusters.iter().any(|other| {
-                other.meta().namespace.as_ref() == Some(&cluster.namespace)
-                    && other.workloads.contains(workload)
-            })
+            cluster.uid.is_empty()
+                || !clusters.iter().any(|other| {
+                    other.meta().namespace.as_ref() == Some(&cluster.namespace)
+                        && other.workloads.contains(workload)
+                })
         },
     );
     orphans
@@ -349,11 +424,20 @@ where
         if workload.metadata.deletion_timestamp.is_some() {
             return None;
         }
+        let (name, uid) = match workload.labels().get(CLAIMED_BY) {
+            Some(uid) => (annotations.get(CLUSTER_LABEL)?.clone(), uid.clone()),
+            None if annotations.contains_key(KEPT_SETTINGS)
+                && annotations.get(INJECT)? == "false" =>
+            {
+                Default::default()
+            }
+            None => return None,
+        };
         Some(Orphan {
             cluster: ClusterRef {
                 namespace: workload.namespace()?,
-                name: annotations.get(CLUSTER_LABEL)?.clone(),
-                uid: workload.labels().get(CLAIMED_BY)?.clone(),
+                name,
+                uid,
                 generation: 0,
                 created: None,
             },
@@ -362,7 +446,9 @@ where
                 name: workload.name_any(),
             },
             uid: workload.uid()?,
-            keeps_fields: annotations.contains_key(ON_DELETION),
+            policy: annotations
+                .get(ON_DELETION)
+                .map(|value| pause::recorded_policy(value)),
             created: workload.creation_timestamp()?.0,
             generation: workload.metadata.generation.unwrap_or_default(),
         })
@@ -446,7 +532,7 @@ mod tests {
                     name: "web".into(),
                 },
                 uid: String::new(),
-                keeps_fields: false,
+                policy: None,
                 created: at(0),
                 generation,
             };

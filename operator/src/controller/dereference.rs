@@ -31,7 +31,7 @@ use crate::{
     agent_poller::AgentPoller, former, logging, terminated_pods::terminated_pods, watches::Stores,
 };
 
-/// Maximum number of agents that are asked about a migration. Those that do not answer delay the restart by seconds.
+/// Maximum number of agents that are asked before a restart. Those that do not answer delay the restart by seconds.
 const MAX_POLLS_BEFORE_RESTART: usize = 100;
 
 /// Reason why the state could not be read. The variant's name is the reason of the Event.
@@ -158,7 +158,14 @@ pub async fn dereference(
     }
 
     let leader = agents.leader(&identity.namespace, &identity.name);
-    let reports = reports(agents, &pods, agent_file.as_ref(), leader.is_some()).await;
+    let mut reports = reports(agents, &pods, agent_file.as_ref(), leader.is_some()).await;
+    if claimed.iter().any(|reference| !listed.contains(reference)) {
+        // Only the app knows whether it needs the settings that it is about to lose.
+        let mut running: Vec<_> = pods.iter().filter(|pod| pod.agent_runs).cloned().collect();
+        running.truncate(MAX_POLLS_BEFORE_RESTART);
+        let answers = agents.poll_now(&running).await.into_iter();
+        reports.extend(answers.filter(|(_, answer)| answer.status().is_some()));
+    }
     let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
     let terminations = pod_faults::explain(client, &stored_pods, &reports, &mut pods).await;
     let awaited = reports

@@ -17,6 +17,7 @@ use cabloy_crds::resource::RestoredScheduleStatus;
 use kube::runtime::events::{Event, EventType};
 
 pub use self::failures::{FailureEvent, ReportedFailures};
+use crate::controller::apply::removal::Removed;
 use cabloy_plan::{ObservedState, WorkloadNotice, WorkloadRef};
 
 use crate::controller::status::ConditionChange;
@@ -107,12 +108,28 @@ pub fn workload_event(reference: &WorkloadRef, notice: &WorkloadNotice) -> Optio
 
 /// Creates the Event about a workload that has lost the injected fields.
 #[must_use]
-pub fn release_event(reference: &WorkloadRef, cause: &str) -> Event {
-    let note = format!(
-        "{reference}: the operator has removed the agent and the Redis configuration, because \
-         {cause}"
-    );
-    change_event(EventType::Normal, "FieldsRemoved".into(), "Cleanup", note)
+pub fn release_event(reference: &WorkloadRef, removed: &Removed, cause: &str) -> Option<Event> {
+    match removed {
+        Removed::Nothing | Removed::NotYet => None,
+        Removed::Agent(advice) => Some(change_event(
+            EventType::Warning,
+            "SettingsKept".into(),
+            "Cleanup",
+            advice.clone(),
+        )),
+        Removed::Everything => {
+            let note = format!(
+                "{reference}: the operator has removed the agent and the Redis configuration, \
+                 because {cause}"
+            );
+            Some(change_event(
+                EventType::Normal,
+                "FieldsRemoved".into(),
+                "Cleanup",
+                note,
+            ))
+        }
+    }
 }
 
 /// Returns the note of an Event if the guard has restored schedules since the last status.

@@ -74,6 +74,7 @@ pub async fn run(
     let cleaning = Cleanup {
         client,
         stores: stores.clone(),
+        agents: agents.clone(),
         seen,
         recorder: recorder.clone(),
         started: jiff::Timestamp::now(),

@@ -5,7 +5,7 @@
 
 use cabloy_crds::{
     object_names::{ON_DELETION, PAUSED},
-    resource::WorkloadKind,
+    resource::{DeletionPolicy, WorkloadKind},
 };
 use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
 use kube::api::{ObjectMeta, Patch, PatchParams};
@@ -18,6 +18,17 @@ use crate::watches::Stores;
 
 /// Value of the annotation [`ON_DELETION`] during a pause.
 const ORPHAN_WHILE_PAUSED: &str = "OrphanWhilePaused";
+
+const WITHDRAW: &str = "Withdraw";
+
+/// Returns the policy that the annotation [`ON_DELETION`] records.
+pub(super) fn recorded_policy(annotation: &str) -> DeletionPolicy {
+    if annotation == WITHDRAW {
+        DeletionPolicy::Withdraw
+    } else {
+        DeletionPolicy::Orphan
+    }
+}
 
 pub(super) fn is_paused(resource: &StoredCluster) -> bool {
     let value = resource.annotations().get(PAUSED);
@@ -39,7 +50,7 @@ pub(super) async fn annotate_workloads(
         };
         let annotations = metadata.annotations.unwrap_or_default();
         let value = match annotations.get(ON_DELETION).map(String::as_str) {
-            None if is_paused => Some(ORPHAN_WHILE_PAUSED),
+            None | Some(WITHDRAW) if is_paused => Some(ORPHAN_WHILE_PAUSED),
             Some(ORPHAN_WHILE_PAUSED) if !is_paused => None,
             _ => continue,
         };

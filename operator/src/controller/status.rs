@@ -291,6 +291,12 @@ fn record_applied(
     for warning in &validated.warnings {
         findings.push(Finding::new(ProblemKind::AcceptedWithWarnings, warning));
     }
+    for (_, reason) in &applied.unwritten {
+        let message = format!("a role has no ConfigMap, which the app does not need: {reason}");
+        findings.push(Finding::new(ProblemKind::AcceptedWithWarnings, message));
+    }
+    let advice = cabloy_plan::adoption_advice(validated, observed);
+    findings.extend(advice.map(|advice| Finding::new(ProblemKind::OtherDatabase, advice)));
     findings.extend(redis_edit::test_finding(validated, now));
     findings.extend(workloads::findings(applied, observed));
 
@@ -316,6 +322,13 @@ fn record_applied(
 
     status.accepted_requests = validated.requests.accepted.iter().cloned().collect();
     status.roles = roles(validated);
+    let is_written = |role: &RoleStatus| {
+        applied
+            .unwritten
+            .iter()
+            .all(|(name, _)| *name != role.config_map)
+    };
+    status.roles.retain(is_written);
     status.workloads = workloads::statuses(applied, observed);
     findings
 }
@@ -459,7 +472,7 @@ fn roles(validated: &ValidatedCluster) -> Vec<RoleStatus> {
         config_map: role_config_map(&validated.identity.name, &role.name),
         endpoints: role.clients().iter().map(RedisClient::server).collect(),
     };
-    validated.roles.iter().map(status).collect()
+    validated.all_roles().map(status).collect()
 }
 
 #[cfg(test)]

@@ -247,9 +247,11 @@ pub(super) async fn publish_notices(
             publish(identity, event, context).await;
         }
     }
-    for reference in &applied.released {
+    for (reference, removed) in &applied.released {
         let cause = "workloads does not list it, or its annotation forbids them";
-        publish(identity, events::release_event(reference, cause), context).await;
+        if let Some(event) = events::release_event(reference, removed, cause) {
+            publish(identity, event, context).await;
+        }
     }
     for notice in &applied.moves.notices {
         let type_ = if notice.is_warning {

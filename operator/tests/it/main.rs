@@ -14,6 +14,7 @@ mod deploys;
 mod files;
 mod harness;
 mod injection;
+mod kept_settings;
 mod kubelet;
 mod last_release;
 mod lifecycle;

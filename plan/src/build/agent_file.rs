@@ -101,6 +101,7 @@ pub(super) fn agent_file(
             requests: Vec::new(),
             job_receipts: Vec::new(),
             redis: validated.redis_edit.state.clone(),
+            adoption: validated.adopted.states.clone(),
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &state_before, observed),
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),

@@ -30,16 +30,19 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 35] = scripts!(
+pub const PRELOAD: [(&str, &str); 39] = scripts!(
     "preload.cjs",
+    "adoption.cjs",
     "agent.cjs",
     "blocking-read.cjs",
     "boot-files.cjs",
     "borrow.cjs",
     "bullmq.cjs",
+    "cabloy4-clients.cjs",
     "cabloy4-config.cjs",
     "cabloy4.cjs",
     "clients.cjs",
+    "compare-servers.cjs",
     "connect-gate.cjs",
     "debounce.cjs",
     "drain.cjs",
@@ -63,6 +66,7 @@ pub const PRELOAD: [(&str, &str); 35] = scripts!(
     "tick-claims.cjs",
     "twin.cjs",
     "vona-app.cjs",
+    "vona-clients.cjs",
     "vona-config.cjs",
     "vona.cjs",
     "workers.cjs"
@@ -133,8 +137,8 @@ impl BootConfig {
     }
 }
 
-/// Returns `boot.json` without the parts for switchovers and fixed prefixes.
-fn boot_file(validated: &ValidatedCluster) -> BootFile {
+/// Returns `boot.json` without the parts that depend on the state of the cluster.
+pub(super) fn boot_file(validated: &ValidatedCluster) -> BootFile {
     BootFile {
         format: Format,
         app: validated.app.name.clone(),
@@ -149,7 +153,7 @@ fn boot_file(validated: &ValidatedCluster) -> BootFile {
             .collect(),
         config_merge: validated.config_merge,
         guards_startups: validated.app.framework == Framework::Cabloy4 && validated.guard.is_some(),
-        assumes_database: assumes_database(validated),
+        adoption: None,
         default_role: default_role(validated),
         takes_over: validated
             .schedules
@@ -173,6 +177,9 @@ pub(super) fn boot(
 ) -> serde_json::Result<BootConfig> {
     let mut file = boot_file(validated);
     file.fixed_prefixes = fixed.map(|fixed| fixed.roles.clone());
+    if has_preload(validated.app.framework) {
+        file.adoption = Some(validated.adopted.for_boot());
+    }
     let clients = wanted_clients(validated);
     if can_borrow(validated) {
         let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);
@@ -239,19 +246,8 @@ fn default_role(validated: &ValidatedCluster) -> Option<String> {
         .cloned()
 }
 
-/// Returns whether the app gets a connection `default` whose database the resource does not name.
-pub(super) fn assumes_database(validated: &ValidatedCluster) -> bool {
-    if !has_preload(validated.app.framework) {
-        return false;
-    }
-
-    let redis = validated.spec.redis.clone().expand();
-    let default = redis.default_connection();
-    default.is_some_and(|connection| connection.db.is_none() && connection.secret_ref.is_none())
-}
-
 /// Returns whether apps of this framework read their configuration through the preload script.
-pub(super) fn has_preload(framework: Framework) -> bool {
+pub(crate) fn has_preload(framework: Framework) -> bool {
     match framework {
         Framework::Cabloy4 | Framework::Vona => true,
         Framework::Generic => false,

@@ -14,13 +14,14 @@ use cabloy_crds::{
 
 use serde_json::{Value, json};
 
-use super::{RoleMoves, secret_names::SecretNames};
+use super::{RoleMoves, adoption::AdoptedClients, secret_names::SecretNames};
 use crate::injected_fields::InjectedFields;
 
-/// Returns the files that pods need for these moves and switchovers, and for the former masters in `file`. Each is
-/// `<secret>/<key>`.
+/// Returns the files that pods need for these moves, switchovers and adoptions, and for the former masters in `file`.
+/// Each is `<secret>/<key>`.
 pub(super) fn needed_files(
     moves: &RoleMoves,
+    adopted: &AdoptedClients,
     file: Option<&AgentFile>,
     names: &SecretNames,
 ) -> BTreeSet<String> {
@@ -28,7 +29,8 @@ pub(super) fn needed_files(
         .open
         .iter()
         .map(|open| &open.from)
-        .chain(&moves.switchovers.borrowed);
+        .chain(&moves.switchovers.borrowed)
+        .chain(adopted.connections());
     let of_masters = file.into_iter().flat_map(files_of_masters);
     left.flat_map(RedisClient::files)
         .chain(of_masters.filter(|path| !names.is_wanted(path)))

@@ -26,7 +26,7 @@ use super::{Blocked, WorkloadNotice};
 
 use cabloy_crds::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT},
-    resource::{DeletionPolicy, OnRedisChange},
+    resource::OnRedisChange,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
@@ -180,8 +180,8 @@ fn patch(
         // If two resources claim a workload at the same time, only one succeeds.
         metadata["resourceVersion"] = json!(live.resource_version());
     }
-    if validated.deletion_policy == DeletionPolicy::Orphan {
-        metadata["annotations"][ON_DELETION] = json!("Orphan");
+    if let Some(policy) = validated.deletion_policy {
+        metadata["annotations"][ON_DELETION] = json!(policy);
     }
     json!({
         "apiVersion": "apps/v1",

@@ -157,8 +157,6 @@ pub enum WorkloadNotice {
     ContainerUnclear(String),
     /// The app's container declares several ports, and nothing shows on which one the app listens.
     PortUnclear,
-    /// The manifest names this Redis database, and the resource names none.
-    OtherDatabase(u32),
     /// The last deploy removed the injected items of this list, and kept the other fields.
     ListEmptied(String),
     /// The pods would be Guaranteed without the agent, and are Burstable with it.

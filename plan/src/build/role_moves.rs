@@ -103,6 +103,9 @@ pub(super) fn plan(
                     continue;
                 }
             }
+            if matches!(role_move.data, MovedData::Jobs { .. }) {
+                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE, observed);
+            }
             if validated
                 .requests
                 .confirmed_moves
@@ -134,7 +137,10 @@ pub(super) fn plan(
             .role_data
             .iter()
             .any(|data| data.role == server.role && matches!(data.data, MovedData::Jobs { .. }));
-        has_jobs || !switchovers.has_role(&server.role, &server.to)
+        if has_jobs && !validated.adopted.stays(QUEUE_ROLE) {
+            return true;
+        }
+        !switchovers.has_role(&server.role, &server.to) && !validated.adopted.stays(&server.role)
     });
     RoleMoves {
         open,
@@ -188,7 +194,7 @@ fn jobs_and_messages(
         let name = canonical_role(&role_data.role, &role_data.data);
         let has_switchover = switchovers.state.active.contains_key(name)
             || switchovers.has_role(&role_data.role, &to.server());
-        if has_switchover && name != QUEUE_ROLE {
+        if (has_switchover && name != QUEUE_ROLE) || validated.adopted.stays(name) {
             continue;
         }
         let mut used = used_servers(validated, boots, name);

@@ -82,6 +82,7 @@ pub(super) fn plan(
     };
     planner.end_permits();
     planner.learn_active_servers();
+    planner.forget_unused_servers();
     let obstacles = planner.give_up_inexact();
     planner.advance(&obstacles);
     planner.finish(&obstacles)
@@ -197,6 +198,22 @@ impl Planner<'_> {
                     state.active.insert(name.clone(), active);
                 }
                 Some(_) | None => {}
+            }
+        }
+    }
+
+    /// Needs no switchover for clients whose data has never been on their active server.
+    ///
+    /// One that shares its register with others stays in it, without its keys. Processes would otherwise stop borrowing
+    /// for all of them.
+    fn forget_unused_servers(&mut self) {
+        for Register { names, .. } in self.wanted_registers() {
+            let state = &mut self.next.state;
+            let has_permit = state.open.iter().any(|open| {
+                open.stage.permit().is_some() && names.iter().any(|name| open.has_client(name))
+            });
+            if !has_permit && names.iter().all(|name| self.validated.adopted.stays(name)) {
+                state.active.retain(|name, _| !names.contains(name));
             }
         }
     }
@@ -394,6 +411,9 @@ impl Planner<'_> {
                 && state.open.iter().all(|open| open.to.server != *to)
         });
         self.next.inexact = self.inexact_roles(obstacles);
+        self.next
+            .inexact
+            .retain(|role, _| !self.validated.adopted.stays(role));
         self.next
     }
 }

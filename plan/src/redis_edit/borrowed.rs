@@ -72,7 +72,7 @@ fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unve
         let Some(active) = file.switchovers.active.get(&name) else {
             continue;
         };
-        if active.location.server == client.location.server {
+        if active.location.server == client.location.server || wanted.adopted.stays(&name) {
             continue;
         }
         let entry = Unverified {

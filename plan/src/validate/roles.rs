@@ -155,6 +155,22 @@ pub(super) fn resolve(
     roles
 }
 
+/// Returns the roles of Vona whose work role `default` does, with its settings.
+pub(super) fn implied(app: &App, roles: &[ResolvedRole]) -> Vec<ResolvedRole> {
+    let named = |name: &str| roles.iter().find(|role| role.name == name);
+    let Some(default) = named(DEFAULT_CONNECTION).filter(|_| has_one_connection(app)) else {
+        return Vec::new();
+    };
+    VONA_ROLES
+        .iter()
+        .filter(|name| named(name).is_none())
+        .map(|name| ResolvedRole {
+            name: (*name).to_owned(),
+            ..default.clone()
+        })
+        .collect()
+}
+
 /// Returns the known role that `name` probably means. `None` if `name` is a known role or resembles none.
 fn misspelled(name: &str, known: &[&'static str]) -> Option<&'static str> {
     if known.contains(&name) {

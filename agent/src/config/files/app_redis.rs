@@ -8,6 +8,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
+use cabloy_crds::adoption::KeptClient;
 use cabloy_crds::agent_config::{AgentFile, BootFile, RedisClient, RoleFile, Target};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
@@ -17,11 +18,15 @@ use cabloy_crds::names::{
 use cabloy_crds::object_names::INJECTED_FIELDS;
 use cabloy_crds::redis_edit::{RoleConnection, named_paths, secret_name};
 use cabloy_crds::switchover::{Location, NamedClients, Switchover, SwitchoverState};
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use super::logins::Logins;
 use crate::log::OrLog as _;
 use crate::redis::Server;
+
+/// Roles whose work an app with one connection does on `default`.
+const WORK_ROLES: [&str; 3] = [QUEUE_ROLE, WORKER_ROLE, BROADCAST_ROLE];
 
 /// Redis settings in the boot `ConfigMap` of the pod. Empty outside Kubernetes.
 #[derive(Debug, Default)]
@@ -31,6 +36,8 @@ pub struct AppRedis {
     named_paths: BTreeMap<String, String>,
     /// Clients that can borrow another server.
     clients: NamedClients,
+    /// Clients that the app reports at another place than their role.
+    kept: Mutex<BTreeMap<String, KeptClient>>,
     /// Contents of the Secrets that the agent uses.
     pub(crate) logins: Logins,
 }
@@ -55,8 +62,42 @@ impl AppRedis {
             roles: roles.collect::<Option<_>>()?,
             named_paths: paths,
             clients,
+            kept: Mutex::default(),
             logins: Logins::default(),
         })
+    }
+
+    /// Records the clients that do not follow their roles. Returns whether that is new.
+    pub(crate) fn set_kept(&self, kept: BTreeMap<String, KeptClient>) -> bool {
+        let mut known = self.kept.lock();
+        let is_new = *known != kept;
+        *known = kept;
+        is_new
+    }
+
+    /// Returns the servers on which the app really works. The database of a role may belong to somebody else.
+    fn used_roles(&self) -> BTreeMap<String, Vec<RedisClient>> {
+        let mut roles = self.roles.clone();
+        let kept = self.kept.lock();
+        if !kept.is_empty()
+            && let Some(default) = self.roles.get(DEFAULT_CONNECTION)
+        {
+            for role in WORK_ROLES {
+                roles.entry(role.to_owned()).or_insert(default.clone());
+            }
+        }
+        for (name, kept) in kept.iter() {
+            let Some(client) = roles.get_mut(name).and_then(|all| all.first_mut()) else {
+                continue;
+            };
+            if kept.is_same_server {
+                client.db = kept.client.db;
+            } else {
+                // The role's password must not reach another server.
+                *client = kept.client.clone();
+            }
+        }
+        roles
     }
 
     /// Names the app's own roles again where an edit has replaced them by `default`.
@@ -64,15 +105,14 @@ impl AppRedis {
     /// The file of an app with one connection names `default` for all work. But after the removal of role `queue`,
     /// an old pod still has its jobs on that server.
     pub(super) fn keep_own_roles(&self, file: &mut Arc<AgentFile>) {
-        let has_own_roles = [QUEUE_ROLE, WORKER_ROLE, BROADCAST_ROLE]
-            .iter()
-            .any(|role| self.roles.contains_key(*role));
+        let roles = self.used_roles();
+        let has_own_roles = WORK_ROLES.iter().any(|role| roles.contains_key(*role));
         if !has_own_roles || !super::used_roles(file).contains(DEFAULT_CONNECTION) {
             return;
         }
 
         let keep = |named: &mut String, own: &str| {
-            if named == DEFAULT_CONNECTION && self.roles.contains_key(own) {
+            if named == DEFAULT_CONNECTION && roles.contains_key(own) {
                 tracing::trace!(role = own, "keeping a role that only this pod still has");
                 own.clone_into(named);
             }
@@ -114,8 +154,7 @@ impl AppRedis {
         }
 
         roles.extend(
-            self.roles
-                .clone()
+            self.used_roles()
                 .into_iter()
                 .filter(|(role, _)| role != REDLOCK_ROLE),
         );

@@ -3,8 +3,8 @@
 //!
 //! After an intended change, run the tests with `CABLOY_BLESS=1`. It rewrites the files in `tests/preload/golden`.
 
+mod adoption;
 mod config;
-mod database;
 mod failover;
 mod interfaces;
 mod locks;

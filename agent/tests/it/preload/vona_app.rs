@@ -69,7 +69,7 @@ fn documented(language: &str) -> String {
 }
 
 /// Returns the app of `tests/vona`, which contains nothing for Cabloy.
-fn plain() -> Pod {
+pub(super) fn plain() -> Pod {
     static MODULES: LazyLock<PathBuf> = LazyLock::new(|| npm::modules("vona"));
     let pod = Pod::new("vona");
     fs::remove_dir_all(pod.path("app")).unwrap();
@@ -591,19 +591,4 @@ fn every_topology_has_a_complete_configuration() {
         default.stdout, "undefined\n",
         "no role default: clients that only the image knows stay"
     );
-}
-
-#[test]
-#[ignore = "e2e"]
-fn a_database_that_only_the_build_names_causes_a_warning() {
-    let pod = plain();
-    let redis = Redis::start();
-    pod.role("default", &client(&redis));
-    pod.boot(|boot| boot["assumesDatabase"] = true.into());
-    let app = start(&pod);
-    app.wait("the warning", || {
-        fs::read_to_string(&app.log)
-            .unwrap()
-            .contains("REDIS_DEFAULT_DB is 7")
-    });
 }

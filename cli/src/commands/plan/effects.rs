@@ -33,9 +33,13 @@ pub(super) fn roles(before: Option<&ValidatedCluster>, after: &ValidatedCluster)
             .with(Detail::ConfigMap(config_map))
     };
     let mut rows = Vec::new();
-    for role in &after.roles {
+    let earlier: Vec<_> = before
+        .into_iter()
+        .flat_map(ValidatedCluster::all_roles)
+        .collect();
+    for role in after.all_roles() {
         let new = servers(role);
-        let change = match before.and_then(|before| before.role(&role.name)) {
+        let change = match earlier.iter().find(|old| old.name == role.name) {
             None => new,
             Some(old) if servers(old) != new => format!("{} -> {new}", servers(old)),
             Some(old) if old.file != role.file => format!("{new}, with other settings"),
@@ -43,10 +47,9 @@ pub(super) fn roles(before: Option<&ValidatedCluster>, after: &ValidatedCluster)
         };
         rows.push(row(role, change));
     }
-    let removed = before
+    let removed = earlier
         .iter()
-        .flat_map(|before| &before.roles)
-        .filter(|old| after.role(&old.name).is_none());
+        .filter(|old| after.all_roles().all(|role| role.name != old.name));
     rows.extend(removed.map(|old| row(old, "removed".to_owned())));
     rows
 }

@@ -32,8 +32,8 @@ pub(super) struct Written {
     pub config_maps: Vec<ConfigMap>,
     /// Names of `ConfigMaps` that belong to somebody else.
     conflicts: Vec<String>,
-    /// `ConfigMaps` that a quota, a policy or a webhook refuses, with its message.
-    refusals: Vec<String>,
+    /// Names of `ConfigMaps` that a quota, a policy or a webhook refuses, with its message.
+    refusals: Vec<(String, String)>,
 }
 
 impl Written {
@@ -42,7 +42,27 @@ impl Written {
         if !self.conflicts.is_empty() {
             return Some(Blocked::ConfigMapConflict(self.conflicts.join(", ")));
         }
-        (!self.refusals.is_empty()).then(|| Blocked::WorkloadRefused(self.refusals.join("; ")))
+        let messages: Vec<_> = self
+            .refusals
+            .iter()
+            .map(|(_, message)| message.as_str())
+            .collect();
+        (!messages.is_empty()).then(|| Blocked::WorkloadRefused(messages.join("; ")))
+    }
+
+    /// Returns those of these `ConfigMaps` that were not written, each with the reason. They block no workload then.
+    pub fn take_failures(&mut self, names: &[String]) -> Vec<(String, String)> {
+        let conflicts = self
+            .conflicts
+            .extract_if(.., |name| names.contains(name))
+            .map(|name| {
+                let reason = format!("somebody else has created ConfigMap {name}");
+                (name, reason)
+            });
+        let refusals = self
+            .refusals
+            .extract_if(.., |(name, _)| names.contains(name));
+        conflicts.chain(refusals).collect()
     }
 }
 
@@ -90,7 +110,7 @@ pub(super) async fn apply(
             }
             Err(NotWritten::Refused(message)) => {
                 log_refusal(&identity.uid, &format!("ConfigMap {config_map}"), &message);
-                written.refusals.push(message);
+                written.refusals.push((config_map, message));
             }
         }
     }

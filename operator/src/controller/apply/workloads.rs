@@ -1,18 +1,14 @@
-//! Adds the injected fields to workloads, and removes them.
+//! Adds the injected fields to workloads.
 
 use std::collections::HashMap;
 
 use cabloy_crds::{
     digest::hex,
-    format::Format,
-    names::BOOT_FILE,
-    object_names::{CLAIMED_BY, CLUSTER_LABEL, FIELD_MANAGER, ON_DELETION},
+    object_names::{FIELD_MANAGER, KEPT_SETTINGS},
 };
 use cabloy_plan::{
-    Blocked, ClusterRef, InjectedFields, LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef,
-    earlier_release,
+    Blocked, ClusterRef, LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef, earlier_release,
 };
-use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client,
     api::{DynamicObject, Patch, PatchParams},
@@ -29,11 +25,7 @@ use super::{
 use crate::{
     api_error::refusal,
     controller::dereference::{revisions, workload_api},
-    logging,
 };
-
-/// Maximum number of retries after a conflict with another write to the workload.
-const CONFLICT_RETRIES: usize = 5;
 
 /// Last patch of each workload, by its UID. An equal patch need not be sent again.
 #[derive(Debug, Default)]
@@ -175,6 +167,12 @@ impl Write<'_> {
             // So one write replaces them, and the pods roll once. The apply below then only takes the ownership.
             let mut wanted = live.0.clone();
             wanted["spec"]["template"] = template;
+            if let Some(annotations) = wanted
+                .pointer_mut("/metadata/annotations")
+                .and_then(Value::as_object_mut)
+            {
+                annotations.remove(KEPT_SETTINGS);
+            }
             let replaced = replace(&api, name, live, &wanted).await?;
             if let Some(version) = patch["metadata"].get_mut("resourceVersion") {
                 *version = json!(replaced.metadata.resource_version);
@@ -210,100 +208,13 @@ fn lacks_metadata(live: &LiveWorkload, patch: &Value) -> bool {
     })
 }
 
-fn to_live(object: DynamicObject) -> kube::Result<LiveWorkload> {
+pub(super) fn to_live(object: DynamicObject) -> kube::Result<LiveWorkload> {
     let object = serde_json::to_value(object).map_err(kube::Error::SerdeError)?;
     Ok(LiveWorkload(object))
 }
 
-/// Removes the injected fields from a workload, if the resource still claims it.
-///
-/// Afterwards the workload is as its owner wrote it. Returns whether it was changed.
-///
-/// # Errors
-/// The API server does not answer, or rejects the change.
-pub async fn remove_injection(
-    client: &Client,
-    identity: &ClusterRef,
-    reference: &WorkloadRef,
-) -> Result<bool, Error> {
-    let failed = |source: kube::Error| Error::WithdrawWorkload {
-        workload: reference.clone(),
-        source: Box::new(source),
-    };
-    for _ in 0..CONFLICT_RETRIES {
-        match try_remove_injection(client, identity, reference).await {
-            // Kubernetes writes the status of a workload during a rollout.
-            Err(kube::Error::Api(status)) if status.is_conflict() => {
-                tracing::debug!(workload = %reference, "retries the removal after a conflict");
-            }
-            removed => return removed.map_err(failed),
-        }
-    }
-    try_remove_injection(client, identity, reference)
-        .await
-        .map_err(failed)
-}
-
-async fn try_remove_injection(
-    client: &Client,
-    identity: &ClusterRef,
-    reference: &WorkloadRef,
-) -> kube::Result<bool> {
-    let api = workload_api(client, &identity.namespace, reference);
-    let Some(object) = api.get_opt(&reference.name).await? else {
-        tracing::debug!(workload = %reference, "the workload is already deleted");
-        return Ok(false);
-    };
-    let live = to_live(object)?;
-    if live.claimed_by() != Some(&identity.uid) {
-        tracing::debug!(workload = %reference, "leaves the workload alone: the claim is gone");
-        return Ok(false);
-    }
-
-    tracing::info!(workload = %reference, "removes the injected fields");
-    let boot = match live.boot() {
-        Some(name) => {
-            Api::<ConfigMap>::namespaced(client.clone(), &identity.namespace)
-                .get_opt(name)
-                .await?
-        }
-        None => None,
-    };
-    let file = boot
-        .as_ref()
-        .and_then(|map| map.data.as_ref()?.get(BOOT_FILE));
-    // Stops at a file of a newer format, which this operator may misread.
-    match file.map(|text| serde_json::from_str(text)) {
-        Some(Ok(file)) => Format::check(&file).map_err(kube::Error::SerdeError)?,
-        Some(Err(error)) => {
-            let error = logging::json_error(&error);
-            if logging::is_new((live.uid(), &error)) {
-                tracing::warn!(workload = %reference, error, "{BOOT_FILE} cannot be parsed");
-            }
-        }
-        None => {}
-    }
-
-    let mut without_injection = live.0.clone();
-    if let Some(fields) = InjectedFields::of(&live, boot.as_ref()) {
-        fields.remove_from(&mut without_injection);
-    }
-    for field in ["/metadata/labels", "/metadata/annotations"] {
-        if let Some(entries) = without_injection
-            .pointer_mut(field)
-            .and_then(Value::as_object_mut)
-        {
-            entries.retain(|name, _| {
-                ![CLAIMED_BY, CLUSTER_LABEL, ON_DELETION].contains(&name.as_str())
-            });
-        }
-    }
-    replace(&api, &reference.name, &live, &without_injection).await?;
-    Ok(true)
-}
-
 /// Changes a workload to `wanted`, also in fields of other managers. It uses one patch, so the pods roll once.
-async fn replace(
+pub(super) async fn replace(
     api: &Api<DynamicObject>,
     name: &str,
     live: &LiveWorkload,

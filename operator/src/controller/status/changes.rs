@@ -3,6 +3,7 @@
 //! Kubernetes has no such list: a rollback reuses an old `ReplicaSet`, and Events expire after an hour.
 
 use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::names::DEFAULT_CONNECTION;
 use cabloy_crds::resource::{ChangeStatus, RoleStatus};
 use cabloy_plan::{ObservedRevision, ObservedState};
 use jiff::Timestamp;
@@ -64,13 +65,14 @@ fn edited_roles(before: &[RoleStatus], after: &[RoleStatus]) -> Option<String> {
     if before.is_empty() {
         return None;
     }
-    let is_in = |role: &RoleStatus, roles: &[RoleStatus]| {
-        roles
-            .iter()
-            .any(|other| (&other.name, &other.endpoints) == (&role.name, &role.endpoints))
+    // A role that was not listed has had the server of `default`.
+    let was_there = |role: &RoleStatus| {
+        let named = |name: &str| before.iter().find(|other| other.name == name);
+        let earlier = named(&role.name).or(named(DEFAULT_CONNECTION));
+        earlier.is_some_and(|earlier| earlier.endpoints == role.endpoints)
     };
     let mut edited = Vec::new();
-    for role in after.iter().filter(|role| !is_in(role, before)) {
+    for role in after.iter().filter(|role| !was_there(role)) {
         edited.push(format!("{} on {}", role.name, role.endpoints.join(" ")));
     }
     for old in before

@@ -73,6 +73,7 @@ fn applied(outcome: WorkloadOutcome) -> Applied {
     Applied {
         workloads: vec![(reference, outcome)],
         released: Vec::new(),
+        unwritten: Vec::new(),
         signing_secret_error: None,
         moves: RoleMoves::default(),
         writes: 0,

@@ -117,13 +117,6 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
                  in app.port"
             ),
         ),
-        WorkloadNotice::OtherDatabase(db) => (
-            ProblemKind::OtherDatabase,
-            format!(
-                "{reference}: its REDIS_DEFAULT_DB is {db}, but the app now uses database 0: \
-                 write db: {db} beside the Redis host, or db: 0 if you mean that"
-            ),
-        ),
         WorkloadNotice::ListEmptied(list) => (
             ProblemKind::RemovedByDeploy,
             format!(

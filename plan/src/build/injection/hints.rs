@@ -1,24 +1,22 @@
 //! Decides which hints the user gets about an injected workload.
 //!
 //! Some manifests accept the injected fields, but may then work differently than their owner expects. For example, a
-//! Vona app sets `REDIS_DEFAULT_DB`, or a pod loses its `Guaranteed` class. A hint reports that, and blocks nothing.
+//! pod loses its `Guaranteed` class. A hint reports that, and blocks nothing.
 
-use cabloy_crds::enums::{Framework, Gate, StartupRun};
+use cabloy_crds::enums::{Gate, StartupRun};
 use serde_json::Value;
 
 use super::pod_template::Target;
 use crate::{
     build::{
-        WorkloadNotice, agent_resources,
-        app_port::follows_manifests,
-        boot_config_map::{assumes_database, has_preload},
+        WorkloadNotice, agent_resources, app_port::follows_manifests, boot_config_map::has_preload,
         port_detection,
     },
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,
     validate::Workload,
-    workload::{LiveWorkload, has_name},
+    workload::LiveWorkload,
 };
 
 /// Returns what the user should know about a workload with these fields. `container` is that of the app, without them.
@@ -35,15 +33,6 @@ pub(super) fn hints(
         ..
     } = *target;
     let mut notes = Vec::new();
-    let database =
-        items_of(&container["env"]).find(|variable| has_name(variable, "REDIS_DEFAULT_DB"));
-    if let Some(db) = database.and_then(|variable| variable["value"].as_str()?.parse().ok())
-        && db != 0
-        && validated.app.framework == Framework::Vona
-        && assumes_database(validated)
-    {
-        notes.push(WorkloadNotice::OtherDatabase(db));
-    }
     notes.extend(emptied_list(live, observed).map(WorkloadNotice::ListEmptied));
     if let Some(agent) = fields.agent() {
         if agent_resources::breaks_guaranteed_qos(agent, &live.0["spec"]["template"]["spec"]) {

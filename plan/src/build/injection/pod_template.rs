@@ -221,6 +221,9 @@ impl Target<'_> {
             volumes.push(secret_volume(&volume, secret));
         }
         let mut pod = json!({});
+        let has_former_files = !self.former_files.is_empty();
+        let mut former_volume =
+            has_former_files.then(|| former_secrets::volume(&self.former_files));
         if let Some(agent) = &self.validated.agent {
             volumes.push(signing_volume(cluster));
             mounts.push(mount(SIGNING_VOLUME, SIGNING_DIR));
@@ -230,9 +233,7 @@ impl Target<'_> {
             volumes.push(json!({ "name": STATE_VOLUME, "emptyDir": memory }));
             mounts.push(mount(STATE_VOLUME, STATE_DIR));
             volumes.push(config_volume(self.validated));
-            if !self.former_files.is_empty() {
-                volumes.push(former_secrets::volume(&self.former_files));
-            }
+            volumes.extend(former_volume.take());
             let secrets = self.agent_secrets();
             volumes.extend(
                 secrets
@@ -244,9 +245,10 @@ impl Target<'_> {
         // The preload reads which server is active, and logs in there.
         if can_borrow(self.validated) {
             mounts.push(mount(CONFIG_VOLUME, CONFIG_DIR));
-            if !self.former_files.is_empty() {
-                mounts.push(mount(FORMER_SECRETS_VOLUME, FORMER_SECRETS_DIR));
-            }
+        }
+        if has_former_files && has_preload(self.validated.app.framework) {
+            volumes.extend(former_volume);
+            mounts.push(mount(FORMER_SECRETS_VOLUME, FORMER_SECRETS_DIR));
         }
         let mut app =
             json!({ "name": self.container, "env": self.variables(), "volumeMounts": mounts });

@@ -966,11 +966,6 @@ fn ambiguous_manifests_get_a_notice_that_a_field_ends() {
             json!({ "app": { "name": "shop", "framework": "vona", "port": 81 } }),
         ),
         (
-            json!({ "env": [{ "name": "REDIS_DEFAULT_DB", "value": "3" }] }),
-            WorkloadNotice::OtherDatabase(3),
-            json!({ "app": vona, "redis": { "host": "redis", "db": 0 } }),
-        ),
-        (
             json!({ "resources": limits }),
             WorkloadNotice::NotGuaranteed,
             json!({ "app": vona, "agent": { "resources": limits } }),

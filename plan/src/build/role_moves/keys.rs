@@ -114,6 +114,16 @@ impl<'a> AppKeys<'a> {
             open.data = MovedData::keys(&copied);
         }
 
+        // A process may report only after the edit that a client has its keys elsewhere.
+        for client in &self.clients {
+            if client.role == open.role && self.validated.adopted.stays(&client.name) {
+                let mut copied = open.copied_prefixes();
+                copied.retain(|prefix| *prefix != client.prefix);
+                open.data = MovedData::keys(&copied);
+                open.emptied.retain(|prefix| *prefix != client.prefix);
+            }
+        }
+
         let written = self.validated.spec.redis.roles.get(&open.role);
         open.is_optional = written.and_then(|role| role.data_move) != Some(DataMove::Copy);
         let to = open.to.server();
@@ -211,6 +221,9 @@ pub(crate) fn incoming_keys(
             continue;
         }
         let role = super::canonical_role(&role_data.role, &role_data.data);
+        if wanted.adopted.stays(role) {
+            continue;
+        }
         let from = source(&used_servers(wanted, &boots, role));
         incoming.extend(from.map(|from| IncomingKeys {
             from,

@@ -1,9 +1,11 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
+mod adoption;
 mod keys;
 mod old_servers;
 mod ownership;
 mod progress;
+mod removal;
 mod secrets;
 mod stages;
 mod switchovers;
@@ -32,6 +34,8 @@ use crate::{
 /// App with its pods, and the servers where its queue has jobs.
 struct World {
     spec: Value,
+    /// Time at which the resource was created.
+    created: Option<Timestamp>,
     observed: ObservedState,
     with_jobs: BTreeSet<String>,
     pods: usize,
@@ -71,6 +75,7 @@ impl World {
         };
         let mut world = Self {
             spec,
+            created: None,
             abandoned: BTreeSet::new(),
             planned: RoleMoves::default(),
             observed,
@@ -94,6 +99,7 @@ impl World {
 
     fn reconcile(&mut self) {
         let mut applied = sound(&self.spec);
+        applied.identity.created = self.created;
         if self.tests_edits {
             let requests = crate::Requests {
                 annotations: &BTreeMap::new(),

@@ -36,7 +36,7 @@ pub(in crate::build) fn switched_client(
     };
     let role = validated.spec.redis.roles.get(&client.role);
     let written = role.and_then(|role| role.data_move);
-    if written == Some(DataMove::None) {
+    if written == Some(DataMove::None) || validated.adopted.stays(name) {
         return switched;
     }
 

@@ -30,7 +30,7 @@ impl<'a> SwitchoverReports<'a> {
         )
     }
 
-    pub(super) fn commit(&self) -> Option<&'a Commit> {
+    pub(crate) fn commit(&self) -> Option<&'a Commit> {
         self.0.iter().find_map(|report| report.commit.as_ref())
     }
 
@@ -39,7 +39,7 @@ impl<'a> SwitchoverReports<'a> {
     }
 
     /// Returns whether the permit of this stage can no longer lead to a commit.
-    pub(super) fn has_voided(&self, stage: &Stage) -> bool {
+    pub(crate) fn has_voided(&self, stage: &Stage) -> bool {
         stage.permit().is_some_and(|permit| self.is_void(permit))
     }
 

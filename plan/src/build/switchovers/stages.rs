@@ -24,7 +24,12 @@ impl Planner<'_> {
             .unverified
             .iter()
             .any(|entry| entry.blocks == Blocks::Pods && !entry.withdrawn);
-        let may_copy = has_new_pod && in_the_way == 0 && !is_unverified;
+        let awaits_report = open.clients.iter().any(|client| {
+            self.validated
+                .adopted
+                .awaits_report(&client.name, self.observed)
+        });
+        let may_copy = has_new_pod && in_the_way == 0 && !is_unverified && !awaits_report;
 
         match (&open.stage, reports.incarnation()) {
             (Stage::Forced(_) | Stage::Withdrawing(_), _) => open.stage.clone(),

@@ -63,18 +63,6 @@ fn an_unclear_port_is_settled_by_the_port_in_the_resource() {
 }
 
 #[test]
-fn another_database_in_the_manifest_is_settled_by_either_number_in_the_resource() {
-    let container = json!({"env": [{"name": "REDIS_DEFAULT_DB", "value": "3"}]});
-    let mut spec = json!({"app": {"framework": "vona"}});
-    let other = vec![WorkloadNotice::OtherDatabase(3)];
-    assert_eq!(outcome(&container, &spec), Ok(other));
-    for db in [3, 0] {
-        spec["redis"] = json!({"host": "redis", "db": db});
-        assert_eq!(outcome(&container, &spec), Ok(vec![]), "{db}");
-    }
-}
-
-#[test]
 fn a_shortened_pause_ends_with_twice_its_time_as_grace_period_or_with_a_shorter_pause() {
     let notices = |grace: i64, pause: &str| {
         let app = json!({"name": "app", "image": "shop:1"});

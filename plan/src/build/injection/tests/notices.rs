@@ -20,20 +20,6 @@ fn injected_revision(owner: &str) -> ObservedRevision {
 }
 
 #[test]
-fn a_database_in_the_manifest_matters_only_to_vona_and_only_if_it_is_not_0() {
-    for (framework, db, expected) in [
-        ("vona", "3", vec![WorkloadNotice::OtherDatabase(3)]),
-        ("vona", "0", vec![]),
-        ("cabloy4", "3", vec![]),
-    ] {
-        let mut world =
-            World::with_app(&json!({ "env": [{ "name": "REDIS_DEFAULT_DB", "value": db }] }));
-        let validated = sound(&json!({ "app": { "framework": framework } }));
-        assert_eq!(world.reconcile(&validated), expected, "{framework} {db}");
-    }
-}
-
-#[test]
 fn the_flags_of_env_from_are_guessed_at_only_if_no_script_can_report_them() {
     let world = World::with_app(&json!({ "envFrom": [{ "secretRef": { "name": "env" } }] }));
     let only_flags = json!({

@@ -34,7 +34,11 @@ fn only_the_patch_that_claims_a_workload_depends_on_its_version() {
 #[test]
 fn a_workload_records_that_it_keeps_its_fields_after_the_resource_is_deleted() {
     let world = World::with_app(&json!({}));
-    for (policy, recorded) in [(Some("Orphan"), json!("Orphan")), (None, Value::Null)] {
+    for (policy, recorded) in [
+        (Some("Orphan"), json!("Orphan")),
+        (Some("Withdraw"), json!("Withdraw")),
+        (None, Value::Null),
+    ] {
         let patch = world.patch(&json!({ "deletionPolicy": policy }));
         assert_eq!(patch["metadata"]["annotations"][ON_DELETION], recorded);
     }

@@ -1,0 +1,354 @@
+//! Decides which Redis clients the preload compares with their earlier settings, and follows the results.
+//!
+//! A resource that names the wrong database must not take an app away from its data. But after a move, the app's own
+//! settings are outdated. So a client is compared from its takeover until all pods have followed the resource, and never
+//! again. Until then its data does not move, because it may not be where the resource says.
+//!
+//! The tests are in `role_moves/tests/adoption.rs`, because they follow an app through its edits.
+
+mod advice;
+
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use cabloy_crds::{
+    adoption::{Adoption, ClientState, ClientStates, ClientsReport, EarlierSettings},
+    agent_config::{BootFile, RedisClient},
+    enums::Framework,
+    names::{DEFAULT_CONNECTION, QUEUE_ROLE},
+    object_names::CLUSTER_LABEL,
+    redis_edit::{RoleConnection, named_paths},
+    resource::DataMove,
+    role_contents::VONA_ROLES,
+    role_move::MovedData,
+};
+use jiff::SignedDuration;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube_core::ResourceExt as _;
+
+pub use self::advice::adoption_advice;
+use super::boot_config_map::{boot_file, has_preload};
+use crate::{
+    boot_connections,
+    injected_fields::InjectedFields,
+    observed::{ObservedState, PollResult},
+    validate::{ResolvedRole, ValidatedCluster, Workload},
+    workload::LiveWorkload,
+};
+
+/// Time in which one install creates all its objects.
+const INSTALL_TIME: SignedDuration = SignedDuration::from_mins(1);
+
+/// Clients that the resource takes over.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct AdoptedClients {
+    /// Earlier settings of each one, with the paths of new pods.
+    earlier: BTreeMap<String, EarlierSettings>,
+    /// States for the next `leader.json`.
+    pub states: ClientStates,
+}
+
+impl AdoptedClients {
+    /// Returns whether the data of a client may be elsewhere than the resource has said, so that none must move.
+    pub(crate) fn stays(&self, client: &str) -> bool {
+        match (self.states.get(client), self.earlier.get(client)) {
+            (Some(state), _) => *state == ClientState::Stays,
+            (None, Some(EarlierSettings::Own | EarlierSettings::Connection(_))) => true,
+            (None, Some(EarlierSettings::OwnOver(_)) | None) => false,
+        }
+    }
+
+    /// Returns whether no process has said yet if this client has used the connection that an edit leaves.
+    pub(crate) fn awaits_report(&self, client: &str, observed: &ObservedState) -> bool {
+        let is_open = self.earlier.contains_key(client) && !self.states.contains_key(client);
+        // Until 0.8: a pinned agent of 0.6.0 never reports.
+        let has_old_agent = observed
+            .reports
+            .values()
+            .filter_map(PollResult::status)
+            .any(|status| status.ready && status.redis_clients.is_none());
+        is_open && !has_old_agent
+    }
+
+    /// Returns the part of `boot.json`.
+    pub(super) fn for_boot(&self) -> Adoption {
+        Adoption {
+            clients: self.earlier.clone(),
+            states: ClientStates::new(),
+        }
+    }
+
+    /// Returns the earlier connections, whose Secrets the pods need.
+    pub(super) fn connections(&self) -> impl Iterator<Item = &RedisClient> {
+        self.earlier.values().filter_map(EarlierSettings::client)
+    }
+}
+
+/// Settings of a boot `ConfigMap`. Their files have the paths that name their Secrets.
+struct Boot {
+    file: BootFile,
+    connections: Vec<RoleConnection>,
+    /// Whether a deleted resource has left it in a workload.
+    is_left_over: bool,
+}
+
+impl Boot {
+    fn read(map: &ConfigMap) -> Option<Self> {
+        let mut file = boot_connections::boot_file(map)?;
+        let fields = InjectedFields::read(map);
+        let paths = fields
+            .map(|fields| named_paths(&fields.0))
+            .unwrap_or_default();
+        for earlier in file
+            .adoption
+            .iter_mut()
+            .flat_map(|adoption| adoption.clients.values_mut())
+        {
+            *earlier = earlier.with_paths(&paths);
+        }
+        Some(Self {
+            file,
+            connections: boot_connections::connections(map),
+            is_left_over: !map.labels().contains_key(CLUSTER_LABEL),
+        })
+    }
+
+    fn role(&self, role: &str) -> Option<&RedisClient> {
+        let connection = self.connections.iter().find(|listed| listed.role == role);
+        connection.map(|connection| &connection.client)
+    }
+
+    fn has_one_connection(&self) -> bool {
+        self.file.framework == Framework::Vona && !self.file.config_merge
+    }
+
+    /// Returns the connection of clients without a role.
+    fn default_connection(&self) -> Option<&RedisClient> {
+        if self.has_one_connection() {
+            return self.connections.first().map(|first| &first.client);
+        }
+        self.role(
+            self.file
+                .default_role
+                .as_deref()
+                .unwrap_or(DEFAULT_CONNECTION),
+        )
+    }
+
+    /// Returns the connection of each client that the resource configures.
+    fn clients(&self) -> BTreeMap<&str, &RedisClient> {
+        let implied = VONA_ROLES.iter().filter(|_| self.has_one_connection());
+        let implied = implied.filter_map(|name| Some((*name, self.default_connection()?)));
+        let listed = self.file.roles.iter();
+        let listed = listed.filter_map(|name| Some((name.as_str(), self.role(name)?)));
+        implied.chain(listed).collect()
+    }
+
+    /// Returns what a client of this boot has used, unless that is known to be its role.
+    fn earlier_settings(&self, name: &str) -> Option<EarlierSettings> {
+        let adoption = self.file.adoption.as_ref();
+        if let Some(earlier) = adoption.and_then(|adoption| adoption.clients.get(name)) {
+            return Some(earlier.clone());
+        }
+        let over_default = || {
+            let default = self.default_connection().cloned();
+            default.map_or(EarlierSettings::Own, EarlierSettings::OwnOver)
+        };
+        match self.clients().get(name) {
+            None => Some(over_default()),
+            // Up to 0.6.0, the preload set only variables, which a client can ignore.
+            Some(_) if adoption.is_none() && self.has_one_connection() => Some(over_default()),
+            Some(&client) if self.is_left_over => Some(EarlierSettings::Connection(client.clone())),
+            Some(_) => None,
+        }
+    }
+}
+
+/// Returns the resource with the clients to compare, and with what the pods have reported of them.
+pub(crate) fn with_adopted_clients<'a>(
+    validated: &'a ValidatedCluster,
+    observed: &ObservedState,
+) -> Cow<'a, ValidatedCluster> {
+    let adopted = adopted_clients(validated, observed);
+    if adopted == validated.adopted {
+        return Cow::Borrowed(validated);
+    }
+    Cow::Owned(ValidatedCluster {
+        adopted,
+        ..validated.clone()
+    })
+}
+
+fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> AdoptedClients {
+    if !has_preload(validated.app.framework) {
+        return AdoptedClients::default();
+    }
+
+    let wanted = Boot {
+        file: boot_file(validated),
+        connections: validated.connections(),
+        is_left_over: false,
+    };
+    let before = working_boot(validated, observed);
+    let known = known_states(before.as_ref(), observed);
+    let has_run = |workload| has_run(workload, validated, observed);
+    let is_first_install = before.is_none() && !validated.workloads.iter().any(has_run);
+
+    let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);
+    let mounted = paths.map(|(mounted, named)| (named, mounted)).collect();
+
+    let mut adopted = AdoptedClients::default();
+    for (name, client) in wanted.clients() {
+        let earlier = match &before {
+            Some(before) => before.earlier_settings(name),
+            None if is_first_install => None,
+            None => Some(EarlierSettings::Own),
+        };
+        let Some(earlier) = earlier else { continue };
+
+        let role = if wanted.role(name).is_some() {
+            name
+        } else {
+            DEFAULT_CONNECTION
+        };
+        let written = validated.spec.redis.roles.get(role);
+        let starts_empty = written.is_some_and(|role| role.data_move == Some(DataMove::None));
+        if starts_empty && !matches!(earlier, EarlierSettings::OwnOver(_)) {
+            continue;
+        }
+
+        let state = next_state(
+            name,
+            &earlier,
+            known.get(name).copied(),
+            validated,
+            observed,
+        );
+        adopted
+            .states
+            .extend(state.map(|state| (name.to_owned(), state)));
+        // Another `boot.json` would replace the pods, so a client that follows stays listed until its next edit.
+        let earlier_role = before
+            .as_ref()
+            .and_then(|before| before.clients().remove(name));
+        let is_edited = earlier_role.is_some_and(|role| role != client);
+        if !is_edited || state != Some(ClientState::Follows) || known.get(name) != state.as_ref() {
+            adopted
+                .earlier
+                .insert(name.to_owned(), earlier.with_paths(&mounted));
+        }
+    }
+    adopted
+}
+
+/// Returns the settings with which the app works. Pods that have been ready count first, and among equals the newest.
+fn working_boot(validated: &ValidatedCluster, observed: &ObservedState) -> Option<Boot> {
+    let used = observed.used_boots();
+    // `kubectl replace` leaves no pod and no template with our fields.
+    let file = observed.agent_file.as_ref();
+    let has_worked = file.is_some_and(|file| !file.switchovers.active.is_empty());
+    let is_of_this_resource = |map: &ConfigMap| {
+        has_worked && map.creation_timestamp().map(|time| time.0) >= validated.identity.created
+    };
+    observed
+        .config_maps
+        .iter()
+        .filter(|(name, map)| used.contains_key(name.as_str()) || is_of_this_resource(map))
+        .filter_map(|(name, map)| Some((name, map, Boot::read(map)?)))
+        .max_by_key(|(name, map, _)| (used.get(name.as_str()), &map.metadata.creation_timestamp))
+        .map(|(_, _, boot)| boot)
+}
+
+/// The file of an earlier resource says nothing about an app that has run without one since.
+fn known_states(before: Option<&Boot>, observed: &ObservedState) -> ClientStates {
+    match (before, &observed.agent_file) {
+        (Some(before), _) if before.is_left_over => {
+            before.file.adoption.clone().unwrap_or_default().states
+        }
+        (Some(_), Some(file)) => file.operator_state.adoption.clone(),
+        _ => ClientStates::new(),
+    }
+}
+
+/// Returns whether a workload may have stored data under its own settings.
+///
+/// The pods of a first install can start before the operator has changed them. Their image may name the Redis of
+/// another environment, where they must not stay.
+fn has_run(workload: &Workload, validated: &ValidatedCluster, observed: &ObservedState) -> bool {
+    let Some(live) = observed.live(&workload.reference) else {
+        return false;
+    };
+    let Some(created) = live.created() else {
+        return false;
+    };
+    let is_older = Some(created) < validated.identity.created;
+    let is_installed = observed.at.duration_since(created) > INSTALL_TIME;
+    if live.progress(workload.reference.kind).available > 0 {
+        return is_older || is_installed;
+    }
+    let has_had_pods = live.replicas(workload.reference.kind) > 0 || live.generation() > 1;
+    is_older && is_installed && has_had_pods
+}
+
+fn next_state(
+    name: &str,
+    earlier: &EarlierSettings,
+    known: Option<ClientState>,
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Option<ClientState> {
+    let reports: Vec<&ClientsReport> = observed.client_reports(&observed.pods).collect();
+    if reports.iter().any(|report| report.kept.contains_key(name)) {
+        return Some(ClientState::Stays);
+    }
+    if known == Some(ClientState::Follows) || !have_all_reported(validated, observed) {
+        return known;
+    }
+
+    let is_unmoved = reports.iter().any(|report| report.unmoved.contains(name));
+    let has_followed =
+        matches!(earlier, EarlierSettings::OwnOver(_)) && known.is_none() && !is_unmoved;
+    if has_followed || is_at_rest(name, observed) {
+        Some(ClientState::Follows)
+    } else if is_unmoved {
+        Some(ClientState::Stays)
+    } else {
+        known
+    }
+}
+
+/// Each workload has its own manifest, so each one that runs must have a say.
+fn have_all_reported(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
+    let has_report = |live: &LiveWorkload| {
+        let pods = observed.pods_of(live);
+        observed.client_reports(pods).next().is_some()
+    };
+    observed.client_reports(&observed.pods).next().is_some()
+        && validated
+            .workloads
+            .iter()
+            .filter_map(|workload| observed.live(&workload.reference))
+            .all(|live| !live.has_ready_pod() || has_report(live))
+}
+
+/// Returns whether nothing names another server for a client any more. Otherwise its data would move from there.
+fn is_at_rest(name: &str, observed: &ObservedState) -> bool {
+    let servers: BTreeSet<_> = observed
+        .used_boots()
+        .into_keys()
+        .filter_map(|boot| Boot::read(observed.config_maps.get(boot)?))
+        .filter_map(|boot| boot.clients().get(name).map(|client| client.server()))
+        .collect();
+    let is_moving = observed.agent_file.as_ref().is_some_and(|file| {
+        let has_jobs = |data: &MovedData| matches!(data, MovedData::Jobs { .. });
+        let moves_jobs = file.moves.iter().any(|open| has_jobs(&open.data));
+        file.switchovers
+            .open
+            .iter()
+            .any(|open| open.has_client(name))
+            || (name == QUEUE_ROLE && moves_jobs)
+    });
+    servers.len() == 1 && !is_moving
+}

@@ -1,0 +1,250 @@
+//! Decides what a workload keeps when it loses its resource.
+//!
+//! The agent always goes. But after a move, the app's own settings lead to outdated data, and `configFrom` may have the
+//! only password of its database. Such a workload keeps the preload, with a boot `ConfigMap` that belongs to it alone.
+//! The resource is gone by then, so everything comes from the stored files.
+//!
+//! The tests are in `build/role_moves/tests/removal.rs`, because they remove an app during its edits.
+
+mod servers;
+
+use cabloy_crds::{
+    adoption::{Adoption, ClientState, EarlierSettings},
+    agent_config::{BootFile, to_text},
+    digest::hex,
+    names::{BOOT_DIR, BOOT_FILE, COMMANDS_FILE, HOLD_FILE},
+    object_names::{
+        APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, FORMER_SECRETS_VOLUME, INJECT,
+        INJECTED_FIELDS, SECRETS_VOLUME, boot_prefix,
+    },
+    resource::DeletionPolicy,
+};
+use k8s_openapi::{api::core::v1::ConfigMap, apimachinery::pkg::apis::meta::v1::OwnerReference};
+use kube_core::ObjectMeta;
+use serde_json::{Value, json};
+
+use self::servers::Servers;
+use crate::{
+    boot_connections,
+    build::{RUNNER, has_preload},
+    injected_fields::InjectedFields,
+    json::items_of,
+    observed::ObservedState,
+    validate::ClusterRef,
+    workload::{LiveWorkload, WorkloadRef, has_name},
+};
+
+/// What happens to the injected fields of a workload.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Removal {
+    /// The workload becomes as its owner wrote it.
+    Everything,
+    /// It loses the agent, and keeps the way to its data.
+    Agent(Box<KeptSettings>),
+    /// An agent may commit a switchover at any moment, so it is unknown which server has the data.
+    AwaitsSwitchover,
+}
+
+/// Settings that stay in a workload.
+#[derive(Clone, Debug, PartialEq)]
+pub struct KeptSettings {
+    /// Their boot `ConfigMap`. It has none of our labels, so no cleanup finds it, and it ends with the workload.
+    pub config_map: ConfigMap,
+    /// Fields that replace the injected ones.
+    pub fields: InjectedFields,
+    /// What to write into the manifest. It ends with the command that removes the rest.
+    pub advice: String,
+}
+
+/// Plans the removal from a workload. `boot` is the `ConfigMap` that it names, with its scripts.
+///
+/// # Errors
+/// A file cannot be written as JSON.
+pub fn plan_removal(
+    identity: &ClusterRef,
+    (reference, live): (&WorkloadRef, &LiveWorkload),
+    boot: Option<&ConfigMap>,
+    policy: Option<DeletionPolicy>,
+    observed: &ObservedState,
+) -> serde_json::Result<Removal> {
+    if policy == Some(DeletionPolicy::Withdraw) || live.refuses_injection() || live.is_copy() {
+        return Ok(Removal::Everything);
+    }
+    let file = boot.and_then(boot_connections::boot_file);
+    let (Some(boot), Some(file), Some(fields)) = (boot, file, InjectedFields::of(live, boot))
+    else {
+        return Ok(Removal::Everything);
+    };
+    if !has_preload(file.framework)
+        || runs_without_preload((reference, live), &file, &fields, observed)
+    {
+        return Ok(Removal::Everything);
+    }
+
+    let Some(servers) = Servers::in_use(boot, &file, &fields, observed) else {
+        return Ok(Removal::AwaitsSwitchover);
+    };
+    let finds_its_data = file.roles.is_empty()
+        || (servers.are_settled() && has_own_settings(reference, live, observed));
+    if finds_its_data && file.config_from.is_empty() {
+        return Ok(Removal::Everything);
+    }
+
+    let mut data = boot.data.clone().unwrap_or_default();
+    for name in RUNNER
+        .map(|(name, _)| name)
+        .into_iter()
+        .chain([COMMANDS_FILE, INJECTED_FIELDS])
+    {
+        data.remove(name);
+    }
+    let mut settings: Value = serde_json::from_str(&data[BOOT_FILE])?;
+    remove_agent(&mut settings, &file, observed);
+    servers.write(&mut settings, &mut data)?;
+    data.insert(BOOT_FILE.to_owned(), to_text(&settings)?);
+
+    let parts = data.values().map(String::as_str).chain([live.uid()]);
+    let hash = hex(&parts.map(str::as_bytes).collect::<Vec<_>>(), 10);
+    let name = format!("{}{hash}", boot_prefix(&identity.name));
+    let kept = kept_fields(&fields, &name);
+    data.insert(INJECTED_FIELDS.to_owned(), to_text(&kept)?);
+
+    let mut missing = Vec::new();
+    if !finds_its_data {
+        missing.push(servers.describe());
+    }
+    missing.extend(config_secrets(&kept).map(|name| format!("the settings of Secret {name}")));
+    let advice = format!(
+        "{reference} has lost its agent, and keeps the settings that the app may lack. Write them \
+         into its manifest or its image: {}. Then run kubectl annotate {}/{} --namespace {} \
+         {INJECT}=false",
+        missing.join("; "),
+        reference.kind.as_str().to_lowercase(),
+        reference.name,
+        identity.namespace
+    );
+    let owner = OwnerReference {
+        api_version: "apps/v1".to_owned(),
+        kind: reference.kind.as_str().to_owned(),
+        name: reference.name.clone(),
+        uid: live.uid().to_owned(),
+        ..OwnerReference::default()
+    };
+    Ok(Removal::Agent(Box::new(KeptSettings {
+        config_map: ConfigMap {
+            metadata: ObjectMeta {
+                name: Some(name),
+                namespace: Some(identity.namespace.clone()),
+                owner_references: Some(vec![owner]),
+                ..ObjectMeta::default()
+            },
+            data: Some(data),
+            immutable: Some(true),
+            ..ConfigMap::default()
+        },
+        fields: InjectedFields(kept),
+        advice,
+    })))
+}
+
+/// Returns whether the app serves on its own settings. The resource's may be the reason why no other pod has started.
+fn runs_without_preload(
+    (reference, live): (&WorkloadRef, &LiveWorkload),
+    file: &BootFile,
+    fields: &InjectedFields,
+    observed: &ObservedState,
+) -> bool {
+    let mut manifest = live.0.clone();
+    fields.remove_from(&mut manifest);
+    if !fields.conflicts(&manifest["spec"]["template"]).is_empty() {
+        return true;
+    }
+
+    let has_worked = observed.pods.iter().any(|pod| pod.was_ready)
+        || observed
+            .agent_file
+            .iter()
+            .any(|file| !file.switchovers.active.is_empty());
+    let is_first_adoption = file.adoption.as_ref().is_some_and(|adoption| {
+        let is_own = |earlier: &EarlierSettings| *earlier == EarlierSettings::Own;
+        !adoption.clients.is_empty() && adoption.clients.values().all(is_own)
+    });
+    is_first_adoption && !has_worked && observed.ready_without_agent(live, reference.kind) > 0
+}
+
+/// Only the pods of the present template know its image and its variables.
+fn has_own_settings(
+    reference: &WorkloadRef,
+    live: &LiveWorkload,
+    observed: &ObservedState,
+) -> bool {
+    let pods = observed.pods_of(live);
+    let is_current = pods
+        .iter()
+        .all(|pod| pod.boot_config_map.as_deref() == live.boot());
+    let reports: Vec<_> = observed.client_reports(pods).collect();
+    is_current
+        && !live.is_rolling(reference.kind)
+        && !reports.is_empty()
+        && reports.iter().all(|report| report.has_own_settings)
+}
+
+/// Removes from `boot.json` what depends on the agent. It keeps the form of its release, like the scripts beside it.
+fn remove_agent(settings: &mut Value, file: &BootFile, observed: &ObservedState) {
+    if let Some(settings) = settings.as_object_mut() {
+        for field in ["takesOver", "guardsStartups", "borrowing"] {
+            settings.remove(field);
+        }
+    }
+    if let Some(Adoption { mut clients, .. }) = file.adoption.clone() {
+        let known = observed
+            .agent_file
+            .as_ref()
+            .map(|file| &file.operator_state.adoption);
+        let mut states = known.cloned().unwrap_or_default();
+        clients.retain(|name, _| states.get(name) != Some(&ClientState::Follows));
+        states.retain(|name, _| clients.contains_key(name));
+        settings["adoption"] = json!(Adoption { clients, states });
+    }
+}
+
+/// Returns the injected fields that the preload needs, for the boot `ConfigMap` with this name.
+fn kept_fields(InjectedFields(fields): &InjectedFields, boot: &str) -> Value {
+    let is_kept = |item: &&Value| {
+        let name = item["name"].as_str().unwrap_or_default();
+        [BOOT_VOLUME, SECRETS_VOLUME, FORMER_SECRETS_VOLUME].contains(&name)
+            || name.starts_with(APP_CONFIG_VOLUME)
+    };
+    let mut volumes: Vec<_> = items_of(&fields["spec"]["volumes"])
+        .filter(is_kept)
+        .cloned()
+        .collect();
+    for volume in volumes
+        .iter_mut()
+        .filter(|volume| has_name(volume, BOOT_VOLUME))
+    {
+        volume["configMap"]["name"] = json!(boot);
+    }
+
+    let app = &fields["spec"]["containers"][0];
+    let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
+    let options = items_of(&app["env"]).find(|variable| has_name(variable, "NODE_OPTIONS"));
+    if let Some(flags) = options.and_then(|variable| variable["value"].as_str()) {
+        let flags = flags.replace(&format!("--require {BOOT_DIR}/{HOLD_FILE} "), "");
+        env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
+    }
+    let mounts: Vec<_> = items_of(&app["volumeMounts"]).filter(is_kept).collect();
+    json!({
+        "metadata": { "annotations": { BOOT_CONFIG_MAP: boot } },
+        "spec": {
+            "containers": [{ "name": app["name"], "env": env, "volumeMounts": mounts }],
+            "volumes": volumes,
+        },
+    })
+}
+
+/// Returns the names of the Secrets of `configFrom`.
+fn config_secrets(fields: &Value) -> impl Iterator<Item = &str> {
+    items_of(&fields["spec"]["volumes"])
+        .filter_map(|volume| volume["secret"]["secretName"].as_str())
+}

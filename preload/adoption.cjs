@@ -1,0 +1,137 @@
+// Keeps a Redis client on the settings with which the app has run, if the resource names another place.
+//
+// The operator lists in boot.json the clients that the resource has not configured before. Each process compares those,
+// and reports the result. Once all follow the resource, the operator says so in leader.json, and nobody compares again:
+// after a move, the app's own settings are outdated. `docs/internals/adoption.md` has the rules.
+'use strict';
+
+const { resolveFileRefs } = require('./boot-files.cjs');
+const { log } = require('./hooks.cjs');
+const { completeAddress, ownOptions, toRedisOptions } = require('./redis-options.cjs');
+
+/**
+ * @typedef {object} Report What the agent learns of this process.
+ * @property {Record<string, object>} [kept] Places of the clients that do not follow the resource.
+ * @property {string[]} [unmoved] Clients that have not used the resource's earlier connection, so no move concerns them.
+ * @property {boolean} [hasOwnSettings] Whether the app would find its data without the resource.
+ */
+
+/** @type {Report} */
+const report = {};
+
+/**
+ * @typedef {object} Framework
+ * @property {Map<string, any[]>} given Options that the resource gives to each client. Locks can have several masters.
+ * @property {(name: string, base?: any) => any} ownOf Returns a client's own options, if the app has any. Those that
+ *   depend on the default connection get `base`.
+ * @property {(name: string) => boolean} [ignoresDb] Whether a client selects its database in each script.
+ */
+
+/** @type {(options: any) => string} */
+function serverOf({ host, port, path, sentinels, name }) {
+  if (!sentinels) return path || `${host}:${port}`;
+  return `${name}@${sentinels.map((/** @type {any} */ node) => `${node.host}:${node.port || 26379}`)}`;
+}
+
+/** @type {(one: any, other: any) => boolean} */
+const hasSameKeys = (one, other) => one.db === other.db && (one.keyPrefix || '') === (other.keyPrefix || '');
+
+/** @type {(one: any, other: any) => boolean} */
+const isSamePlace = (one, other) => serverOf(one) === serverOf(other) && hasSameKeys(one, other);
+
+/**
+ * @param {any} own
+ * @param {any} used
+ * @returns {boolean} Whether a client would find its data with its own options, as far as their text shows.
+ */
+function isSameConnection(own, used) {
+  if (!own) return false;
+  /** @type {(options: any) => string} */
+  const loginOf = ({ username, password, sentinelPassword, tls }) =>
+    JSON.stringify([username || 'default', password || '', sentinelPassword || '', Boolean(tls)]);
+  return isSamePlace(ownOptions(own), ownOptions(used)) && loginOf(own) === loginOf(used);
+}
+
+/**
+ * @param {any} boot
+ * @returns {{name: string, stays: boolean, base?: any, connection?: any}[]} The clients to compare.
+ */
+function pendingClients({ adoption = {}, borrowing, dir }) {
+  const entries = Object.entries(adoption.clients || {});
+  if (entries.length === 0) return [];
+  const { LeaderFile } = require('./leader-file.cjs');
+  const states = borrowing ? new LeaderFile(borrowing, client => client).read().adoption : adoption.states || {};
+  /** @type {(client: any) => any} */
+  const read = client =>
+    client && toRedisOptions(completeAddress(resolveFileRefs(client, dir, new Set()), dir, new Set()));
+  return entries
+    .filter(([name]) => states[name] !== 'Follows')
+    .map(([name, earlier]) => ({
+      name,
+      stays: states[name] === 'Stays',
+      base: read(earlier.ownOver),
+      connection: read(earlier.connection),
+    }));
+}
+
+/**
+ * @param {any} options
+ * @param {boolean} isSameServer
+ * @returns {object} The place of a client, without its secrets.
+ */
+function describe(options, isSameServer) {
+  const { host, port, sentinels, name, db, username, password, tls, keyPrefix } = options;
+  const nodes =
+    sentinels && sentinels.map((/** @type {any} */ node) => ({ ...node, port: Number(node.port || 26379) }));
+  const login = { username: username || undefined, tls: tls ? {} : undefined };
+  return {
+    client: { ...(nodes ? { sentinels: nodes, name } : { host, port }), db, ...login, keyPrefix },
+    hasPassword: Boolean(password),
+    isSameServer,
+  };
+}
+
+/**
+ * Decides which clients stay where they are.
+ * @param {any} boot
+ * @param {ReturnType<typeof pendingClients>} pending
+ * @param {Framework} framework
+ * @returns {Map<string, any>} Their options, which replace those of the resource.
+ */
+function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
+  const differing = [];
+  report.unmoved = [];
+  for (const { name, stays, base, connection } of pending) {
+    const written = ownOf(name, base);
+    const masters = (given.get(name) || []).map(ownOptions);
+    if (masters.length === 0 || !(written || connection)) continue;
+    const own = ownOptions({ ...written, ...connection });
+    /** @type {(other: any) => any} */
+    const comparable = other => (ignoresDb(name) ? { ...other, db: own.db } : other);
+    if (base && isSamePlace(own, comparable({ ...base, keyPrefix: own.keyPrefix }))) continue;
+    if (base) report.unmoved.push(name);
+    if (masters.some(master => isSamePlace(own, comparable(master)))) continue;
+    const prefix = masters[0].keyPrefix || `${name}_${boot.app}:`;
+    differing.push({ name, stays, prefix, own, given: comparable(masters[0]) });
+  }
+
+  const unclear = differing.filter(pair => serverOf(pair.own) !== serverOf(pair.given));
+  const relations = unclear.length > 0 ? require('./compare-servers.cjs').compareServers(unclear) : [];
+  const kept = new Map();
+  report.kept = {};
+  for (const pair of differing) {
+    const { name, own } = pair;
+    const relation = relations[unclear.indexOf(pair)] || 'same';
+    // An address at which another process has found the client's data is no placeholder.
+    if (relation === 'silent' && !pair.stays) continue;
+    if (relation === 'same' && hasSameKeys(own, pair.given)) continue;
+    // A switchover leaves a client without a name alone.
+    kept.set(name, { ...own, cabloyClient: null });
+    const keyPrefix = (own.keyPrefix || '') === (pair.given.keyPrefix || '') ? undefined : own.keyPrefix || '';
+    report.kept[name] = describe({ ...own, keyPrefix }, relation === 'same');
+    log(`warning: Redis client ${name} stays on ${serverOf(own)}/${own.db}: write that into the CabloyCluster`);
+  }
+  return kept;
+}
+
+module.exports = { findKept, isSameConnection, pendingClients, report, serverOf };
