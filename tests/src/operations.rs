@@ -12,8 +12,12 @@
 //! * [`real_app`] replaces the stand-in. [`probes`] then checks the app's own data while the [`placement`] of its roles
 //!   changes, and [`messages`] checks its notifications. [`redis_move`] leaves a server that fails. Its [`releases`]
 //!   change schedules and the database, also by [`file_version`] and in other [`layouts`].
+//! * A run with a real app starts with its [`adoption`], and ends with the [`removal`] of the resource. Its
+//!   [`customers`] must notice neither. Before and afterwards, the app has only its [`own_settings`].
 
+mod adoption;
 mod checks;
+mod customers;
 mod file_version;
 mod harm;
 mod kind;
@@ -23,11 +27,13 @@ mod neighbour;
 mod night;
 mod one_commit;
 pub mod operation;
+mod own_settings;
 mod placement;
 mod probes;
 mod real_app;
 mod redis_move;
 mod releases;
+mod removal;
 mod second_node;
 mod setup;
 mod truth;
@@ -59,6 +65,7 @@ use crate::{
 pub use kind::Kind;
 use operation::{FollowUp, NEXT_VERSION};
 pub use operation::{Operation, Operations};
+use own_settings::OwnSettings;
 pub use real_app::RealApp;
 use truth::{Log, Says};
 
@@ -127,6 +134,10 @@ struct World {
     neighbour: neighbour::Neighbour,
     settle: Duration,
     steps: Vec<Step>,
+    /// Whether visitors and probes have started. They do after the first rollout.
+    has_visitors: bool,
+    /// Start of the run.
+    begun: Instant,
     /// Part of the Deployment's spec that its owner wrote.
     written: Value,
     /// Path of the program `cabloy`.
@@ -159,12 +170,15 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     let namespace = format!("--namespace={}", stage.namespace());
     let context = ["config", "set-context", "--current", &namespace];
     let _ = cluster.kubectl(&context).await.success();
-    // Pods from before the injection could serve while the Redis servers still start. The status would say so for an hour.
-    stage.apply(&setup::without_app_pods(&setup)).await;
-    let agent = "--for=jsonpath={.spec.template.spec.initContainers[0].name}";
-    stage
-        .kubectl(&["wait", "deployment/shop-web", agent, "--timeout=3m"])
-        .await;
+    if config.app.is_none() {
+        // Pods from before the injection could serve while the Redis servers still start. The status would say so for an
+        // hour.
+        stage.apply(&setup::without_app_pods(&setup)).await;
+        let agent = "--for=jsonpath={.spec.template.spec.initContainers[0].name}";
+        stage
+            .kubectl(&["wait", "deployment/shop-web", agent, "--timeout=3m"])
+            .await;
+    }
     stage.apply(&setup).await;
 
     let mut world = World {
@@ -175,49 +189,37 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
         cabloy: process::program("cabloy")?,
         settle: POD.max(config.settle),
         steps: Vec::new(),
+        has_visitors: false,
+        begun: Instant::now(),
         stage,
     };
-    world.written = checks::owner_part(&world.deployment().await?);
-    let first = world.settled(TICKS).await;
-    first.context("before the first step")?;
+    if let Some(app) = config.app {
+        let adoption = adoption::operation(app, config);
+        if let Err(error) = world.step(vec![adoption]).await {
+            world.report_failure(&error, &setup, config.seed).await?;
+            return Ok(false);
+        }
+    } else {
+        world.written = checks::owner_part(&world.deployment().await?);
+        let first = world.settled(TICKS).await;
+        first.context("before the first step")?;
+    }
     world.settle = config.settle;
     load::start_on(&world.stage, config.app.map_or("", RealApp::route)).await;
     if let Some(app) = config.app {
         probes::start(&world.stage, app).await;
     }
+    world.has_visitors = true;
 
-    let begun = Instant::now();
+    let first_draw = Instant::now();
     let operations = Operations::new(config.seed, &config.kinds, config.app);
     let steps: Box<dyn Iterator<Item = _>> = match config.duration {
-        Some(duration) => Box::new(operations.take_while(move |_| begun.elapsed() <= duration)),
+        Some(duration) => Box::new(operations.take_while(move |_| first_draw.elapsed() < duration)),
         None => Box::new(operations.each()),
     };
     for operations in steps {
-        for operation in &operations {
-            println!(
-                "[{:>4} s] {}\n{}",
-                begun.elapsed().as_secs(),
-                operation.kind,
-                operation.script
-            );
-        }
         if let Err(error) = world.step(operations).await {
-            let path = std::env::temp_dir().join(format!("operations-{}.yaml", config.seed));
-            std::fs::write(&path, setup)?;
-            let neighbour = neighbour::manifests(world.stage.namespace());
-            std::fs::write(
-                path.with_extension("neighbour.yaml"),
-                [redis_manifest("audit", "[]"), neighbour].join("\n---\n"),
-            )?;
-            world.stage.keep();
-            world.neighbour.stage.keep();
-            println!("\n{}", world.shell("cabloy status").await.stdout);
-            // The error comes last, because logs of CI are read from their end.
-            println!(
-                "\nNamespace {} is as it was. These commands repeat it:\n\n{}\n{error:#}",
-                world.stage.namespace(),
-                world.script(&path)
-            );
+            world.report_failure(&error, &setup, config.seed).await?;
             return Ok(false);
         }
     }
@@ -228,13 +230,17 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     if config.has_night() {
         println!("{}", world.audit().await?);
     }
-    if config.app.is_some() {
+    if let Some(app) = config.app {
         println!("{}", probes::Report::read(&world.stage).await.summary());
+        if let Err(error) = world.remove(app).await {
+            world.report_failure(&error, &setup, config.seed).await?;
+            return Ok(false);
+        }
     }
     println!(
         "{} steps in {} s, and all was well after each",
         world.steps.len(),
-        begun.elapsed().as_secs()
+        world.begun.elapsed().as_secs()
     );
     Ok(true)
 }
@@ -249,15 +255,24 @@ fn slowdown() -> f64 {
 }
 
 impl World {
+    /// Prints the operations of a new step, and records it.
+    fn start_step(&mut self, operations: &[Operation]) {
+        let second = self.begun.elapsed().as_secs();
+        for Operation { kind, script, .. } in operations {
+            println!("[{second:>4} s] {kind}\n{script}");
+        }
+        self.steps.push(Step {
+            operations: operations.to_vec(),
+            begin: Timestamp::now().as_second(),
+            end: i64::MAX,
+        });
+    }
+
     async fn step(&mut self, operations: Vec<Operation>) -> anyhow::Result<()> {
         let edits_workload = operations
             .iter()
             .any(|operation| operation.kind.edits_workload());
-        self.steps.push(Step {
-            operations: operations.clone(),
-            begin: Timestamp::now().as_second(),
-            end: i64::MAX,
-        });
+        self.start_step(&operations);
         let pods = self.pod_names().await;
         self.watched(Box::pin(self.operate(&operations))).await?;
         if edits_workload {
@@ -285,6 +300,40 @@ impl World {
         if let Some(step) = self.steps.last_mut() {
             step.end = Timestamp::now().as_second();
         }
+        Ok(())
+    }
+
+    /// Runs the last step. It has its own checks, because the usual ones need the resource.
+    async fn remove(&mut self, app: RealApp) -> anyhow::Result<()> {
+        let present = OwnSettings::of_resource(&self.stage.shop().await.spec.redis)?;
+        let operations = [removal::operation(app, &present)];
+        self.start_step(&operations);
+        Box::pin(self.operate(&operations)).await
+    }
+
+    /// Keeps the namespaces, and prints how to repeat the run. `setup` has the first manifests.
+    async fn report_failure(
+        &mut self,
+        error: &anyhow::Error,
+        setup: &str,
+        seed: u64,
+    ) -> anyhow::Result<()> {
+        let path = std::env::temp_dir().join(format!("operations-{seed}.yaml"));
+        std::fs::write(&path, setup)?;
+        let neighbour = neighbour::manifests(self.stage.namespace());
+        std::fs::write(
+            path.with_extension("neighbour.yaml"),
+            [redis_manifest("audit", "[]"), neighbour].join("\n---\n"),
+        )?;
+        self.stage.keep();
+        self.neighbour.stage.keep();
+        println!("\n{}", self.shell("cabloy status").await.stdout);
+        // The error comes last, because logs of CI are read from their end.
+        println!(
+            "\nNamespace {} is as it was. These commands repeat it:\n\n{}\n{error:#}",
+            self.stage.namespace(),
+            self.script(&path)
+        );
         Ok(())
     }
 
@@ -532,8 +581,7 @@ impl World {
                 return Err(view.text);
             }
         }
-        if self.steps.is_empty() {
-            // Visitors start after the first rollout.
+        if !self.has_visitors {
             return Ok(());
         }
         if self.app.is_some() {
@@ -547,11 +595,10 @@ impl World {
 
     /// Returns a shell script that repeats all steps.
     fn script(&self, setup: &Path) -> String {
-        let mut script = format!(
-            "kubectl apply --filename={}\nkubectl wait --for=condition=Ready \
-             cabloycluster/shop --timeout=5m\n",
-            setup.display()
-        );
+        let mut script = format!("kubectl apply --filename={}\n", setup.display());
+        if self.app.is_none() {
+            script += "kubectl wait --for=condition=Ready cabloycluster/shop --timeout=5m\n";
+        }
         let _ = writeln!(
             script,
             "kubectl create namespace neighbour\nkubectl apply --namespace=neighbour --filename={}",

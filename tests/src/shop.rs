@@ -70,8 +70,12 @@ pub struct Shop<A> {
     pub quick_duties: &'static [&'static str],
     /// Reasons and notes of the Events about moves.
     pub events: Vec<(&'static str, String)>,
+    /// Message of the problem `OtherDatabase`, if the operator's status has it.
+    pub adoption_advice: Option<String>,
     /// The last spec that the schema has accepted. Its rules are too slow to run in each reconciliation.
     accepted: Option<(Value, CabloyClusterSpec)>,
+    /// Time of the resource's creation. It is known only if a workload is older.
+    created: Option<Timestamp>,
     deployments: BTreeMap<String, Deployment>,
     observed: ObservedState,
     created_pods: usize,
@@ -101,7 +105,9 @@ impl<A: App> Shop<A> {
             agent_program: process::program("cabloy-agent")?,
             quick_duties: &[],
             events: Vec::new(),
+            adoption_advice: None,
             accepted: None,
+            created: None,
             observed: ObservedState::default(),
             created_pods: 0,
             dir: TempDir::with_prefix("cabloy-shop-")?,
@@ -163,7 +169,7 @@ impl<A: App> Shop<A> {
             name: "shop".into(),
             uid: "shop".into(),
             generation: 1,
-            created: None,
+            created: self.created,
         };
         let requests = Requests {
             annotations: &self.annotations,
@@ -172,6 +178,7 @@ impl<A: App> Shop<A> {
         let validated = cabloy_plan::validate(&identity, &spec, requests, self.observed.at)
             .map_err(|errors| anyhow!("{errors:?}"))?;
         let prepared = cabloy_plan::build(&validated, &self.observed, &self.settings)?;
+        self.adoption_advice = cabloy_plan::adoption_advice(&validated, &self.observed);
 
         self.events.extend(
             prepared

@@ -14,7 +14,7 @@ use clap::Parser;
 #[derive(Debug, Parser)]
 #[command(name = "cabloy-operations")]
 struct Args {
-    /// Time during which operations are started, in minutes.
+    /// Time during which operations are started, in minutes. With 0, a real app is only adopted and removed.
     #[arg(long, default_value_t = 2.0)]
     minutes: f64,
     /// Runs each kind once, in a fixed order, instead of drawing operations for some minutes.
@@ -34,7 +34,8 @@ struct Args {
     #[arg(long)]
     settle: Option<u64>,
     /// Runs a real app with only native work, in place of the stand-in, and checks its data. It has one
-    /// master if the seed is even, and otherwise three.
+    /// master if the seed is even, and otherwise three. The run starts with its adoption, and ends with the removal of
+    /// the resource.
     #[arg(long)]
     app: Option<RealApp>,
     /// Runs the stand-in as a generic app, which reads the operator's files itself.

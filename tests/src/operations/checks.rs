@@ -206,7 +206,9 @@ pub const NATIVE_TICKS: Rule = Rule {
             || matches!(step.kind, Kind::RestartRedis | Kind::FailOver)
     },
     may_be_repeated: |step| {
-        step.kind == Kind::KillLeader || step.kind.harms_old_server() || step.loses_jobs()
+        matches!(step.kind, Kind::KillLeader | Kind::Adopt)
+            || step.kind.harms_old_server()
+            || step.loses_jobs()
     },
 };
 

@@ -97,6 +97,12 @@ pub enum Kind {
     Suspend,
     /// Harm: the clocks of the masters are a day ahead.
     WrongClock,
+    /// Gives a running real app its resource. Only the first step does that.
+    #[value(skip)]
+    Adopt,
+    /// Deletes the resource of a real app for good. Only the last step does that.
+    #[value(skip)]
+    Remove,
 }
 
 impl Kind {
@@ -160,7 +166,11 @@ impl Kind {
     /// Returns whether the app or its agent may be killed during a call. Then its run is retried.
     #[must_use]
     pub fn cuts_calls(self) -> bool {
-        matches!(self, Self::KillLeader | Self::KillAgent | Self::PowerLoss)
+        // A pod without the preload does not finish its jobs.
+        matches!(
+            self,
+            Self::KillLeader | Self::KillAgent | Self::PowerLoss | Self::Adopt
+        )
     }
 
     /// Returns whether the leader or a worker may lose its lock during a run. Then the run is retried.
@@ -179,6 +189,7 @@ impl Kind {
             Self::KillLeader
                 | Self::Drain
                 | Self::PowerLoss
+                | Self::Adopt
                 | Self::Recreate
                 | Self::RecreateDeployment
                 | Self::AppDown
@@ -206,6 +217,7 @@ impl Kind {
                 | Self::NoPods
                 | Self::WrongEdit
                 | Self::NoApiServer
+                | Self::Adopt
         ) || self.disturbs_migration()
             || self.needs_framework()
     }
@@ -258,7 +270,9 @@ impl Kind {
 
 impl Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = self.to_possible_value();
-        f.write_str(name.as_ref().map_or("", |name| name.get_name()))
+        match self.to_possible_value() {
+            Some(value) => f.write_str(value.get_name()),
+            None => f.write_str(&format!("{self:?}").to_lowercase()),
+        }
     }
 }

@@ -2,7 +2,9 @@
 //! and creates the Deployment.
 
 use super::operation::{AUDIT, FollowUp, ROLLOUT_STATUS, deploy_to, patch};
+use super::own_settings::OwnSettings;
 use super::real_app::{RealApp, Release};
+use super::redis_move::Database;
 
 const WEB: &str = "shop-web";
 const WORKER: &str = "shop-worker";
@@ -106,7 +108,11 @@ kubectl rollout status deployment/{name}"
 /// Replaces the Deployment by its owner's manifest, whose release has a slow migration.
 pub fn recreated_deployment(app: RealApp, release: Release<'_>) -> String {
     // As in a user's manifest, a pod without the agent finds a Redis server, and could serve.
-    let deployment = app.deployment(WEB, release, &app.own_redis("audit"));
+    let own = OwnSettings::of_database(Database {
+        host: "audit",
+        db: 7,
+    });
+    let deployment = app.deployment(WEB, release, &own.variables(app));
     let version = release.version;
     format!(
         "{AUDIT} SET migration-{version} slow

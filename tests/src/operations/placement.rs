@@ -1,7 +1,7 @@
 //! The Redis servers between which the roles move. A restart must know which data it destroys.
 
 use super::{
-    RealApp,
+    RealApp, adoption,
     redis_move::{Database, OldServer, RedisMove},
 };
 
@@ -26,7 +26,8 @@ const THREE_MASTERS: [MasterSet; 3] = [
     &["lock-a", "beside", "lock-c"],
 ];
 
-/// Databases of connection `default`, in turn: another server, another database, and back.
+/// Databases of connection `default`, in turn: another server, another database, and back. A real app starts on
+/// the database of its seed.
 const DEFAULTS: [Database; 3] = [
     Database {
         host: "redis-main",
@@ -61,7 +62,9 @@ pub struct Placement {
     pub masters: MasterSet,
     /// Deployment behind Service `redis-main`, and its replica.
     pub main: [&'static str; 2],
-    /// Index into [`DEFAULTS`].
+    /// Databases of connection `default` in this run.
+    defaults: [Database; 3],
+    /// Index of the present one.
     default: usize,
     /// Number of edits of connection `default`.
     moves: u32,
@@ -79,11 +82,16 @@ impl Placement {
             Some(_) if seed.is_multiple_of(2) => &ONE_MASTER,
             Some(_) => &THREE_MASTERS,
         };
+        let mut defaults = DEFAULTS;
+        if app.is_some() {
+            defaults[0] = adoption::first_database(seed);
+        }
         Self {
             app,
             master_sets,
             masters: master_sets[0],
             main: ["redis-main", "redis-standby"],
+            defaults,
             default: 0,
             moves: 0,
             left: Vec::new(),
@@ -94,12 +102,12 @@ impl Placement {
     /// Moves connection `default` to its next place. A failure concerns all databases of a server, so the app then
     /// goes to another one.
     pub fn move_default(&mut self, old_server: OldServer) -> RedisMove {
-        let from = DEFAULTS[self.default];
+        let from = self.defaults[self.default];
         self.default = (self.default + 1) % DEFAULTS.len();
         if old_server != OldServer::Healthy && self.default_host() == from.host {
             self.default = (self.default + 1) % DEFAULTS.len();
         }
-        let to = DEFAULTS[self.default];
+        let to = self.defaults[self.default];
 
         let has_lost_data =
             std::mem::take(&mut self.has_lost_data) || old_server == OldServer::Emptied;
@@ -128,7 +136,7 @@ impl Placement {
 
     /// Returns the host of connection `default`.
     fn default_host(&self) -> &'static str {
-        DEFAULTS[self.default].host
+        self.defaults[self.default].host
     }
 
     /// Returns the Deployment behind a connection.
@@ -198,7 +206,7 @@ mod tests {
             let mut placement = Placement::new(Some(RealApp::Vona), 0);
             assert!(!placement.move_default(there).may_delete_outdated);
             let back = placement.move_default(back);
-            assert_eq!(back.to, DEFAULTS[0]);
+            assert_eq!(back.to, adoption::first_database(0));
             back.may_delete_outdated
         };
         assert!(may_delete(OldServer::Healthy, OldServer::Restarting));

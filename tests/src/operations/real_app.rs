@@ -5,7 +5,9 @@ use cabloy_testkit::{cabloy, mariadb, vona};
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
-use super::{Kind, file_version, night, placement::MasterSet, setup};
+use super::{
+    Kind, customers, file_version, night, own_settings::OwnSettings, placement::MasterSet, setup,
+};
 use crate::images::{self, cabloy_v4};
 use crate::testbed::Testbed;
 
@@ -123,51 +125,42 @@ impl RealApp {
         }
     }
 
-    /// Returns the variables with which the app finds a Redis server without the operator.
-    pub(super) fn own_redis(self, host: &str) -> [(&'static str, String); 1] {
-        match self {
-            Self::Cabloy4 => {
-                let mut config = cabloy_v4::config();
-                for role in [
-                    "redlock",
-                    "limiter",
-                    "queue",
-                    "broadcast",
-                    "cache",
-                    "io",
-                    "auth",
-                ] {
-                    config["redis"]["clients"][role] = json!({"host": host, "port": 6379});
-                }
-                [("EGG_APP_CONFIG", config.to_string())]
-            }
-            Self::Vona => [("REDIS_DEFAULT_HOST", host.to_owned())],
+    /// Returns the number of pods after the adoption, in a run of these kinds.
+    pub(super) fn pods(kinds: &[Kind]) -> u32 {
+        if kinds.contains(&Kind::TroubledFileVersion) {
+            3
+        } else {
+            2
         }
     }
 
-    /// Returns the Deployment with three pods, a second tenant, and the probes and strategy of the framework's example.
-    fn deployment_like_example(self, release: Release<'_>) -> anyhow::Result<Value> {
-        let (manifests, tenants) = match self {
+    /// Returns the Deployment with a second tenant, and the probes and strategy of the framework's example.
+    fn deployment_like_example(
+        self,
+        release: Release<'_>,
+        own: &OwnSettings,
+    ) -> anyhow::Result<Value> {
+        let (manifests, variables) = match self {
             Self::Cabloy4 => {
                 let tenant = |name| json!({"subdomain": name, "password": "", "title": "", "config": {"a-base": {"cors": {"whiteList": "http://localhost"}}}});
-                let mut config = cabloy_v4::config();
+                let mut config = own.cabloy4_config();
                 config["instances"] = json!(["", SECOND_TENANT].map(tenant));
                 (
                     include_str!("../../../examples/overlays/base/web.yaml"),
-                    ("EGG_APP_CONFIG", config.to_string()),
+                    vec![("EGG_APP_CONFIG", config.to_string())],
                 )
             }
-            Self::Vona => (
-                include_str!("../../../examples/vona/web.yaml"),
-                ("SECOND_TENANT", SECOND_TENANT.to_owned()),
-            ),
+            Self::Vona => {
+                let mut variables = own.variables(self);
+                variables.push(("SECOND_TENANT", SECOND_TENANT.to_owned()));
+                (include_str!("../../../examples/vona/web.yaml"), variables)
+            }
         };
         let example: Value =
             serde_yaml::from_str(manifests.split("\n---").next().unwrap_or_default())?;
         let original = &example["spec"]["template"]["spec"]["containers"][0];
 
-        let mut web = self.deployment("shop-web", release, &[tenants]);
-        web["spec"]["replicas"] = json!(3);
+        let mut web = self.deployment("shop-web", release, &variables);
         web["spec"]["strategy"] = example["spec"]["strategy"].clone();
         let container = &mut web["spec"]["template"]["spec"]["containers"][0];
         container["ports"][0]["name"] = original["ports"][0]["name"].clone();
@@ -250,28 +243,42 @@ impl RealApp {
         })
     }
 
-    /// Returns the resource, the module `shop-jobs` and the Deployment for a run of these kinds.
-    pub(super) fn manifests(
-        self,
-        masters: MasterSet,
-        kinds: &[Kind],
-    ) -> anyhow::Result<[String; 3]> {
+    /// Returns the resource for a run of these kinds. It names no database for connection `default`.
+    pub(super) fn resource(self, masters: MasterSet, kinds: &[Kind]) -> Value {
         let mut app = json!({"framework": self.framework()});
         if self == Self::Cabloy4 {
             app["name"] = json!(cabloy::APP);
+            if kinds.contains(&Kind::TroubledFileVersion) {
+                app["tenants"] = json!([SECOND_TENANT]);
+            }
         }
+        let mut redis = setup::redis();
+        redis["roles"]["redlock"]["connections"] = json!(masters);
+        json!({
+            "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"},
+            "spec": {
+                "app": app, "workloads": [{"name": "shop-web"}], "redis": redis, "notifications": night::notifications(),
+                "startups": [{"name": "migrate", "target": {"http": {"path": "/api/shop/jobs/data/migrate"}}}],
+            },
+        })
+    }
+
+    /// Returns the module `shop-jobs`, the customers, and the Deployment for a run of these kinds. That has no pods yet.
+    pub(super) fn manifests(
+        self,
+        own: &OwnSettings,
+        kinds: &[Kind],
+    ) -> anyhow::Result<[String; 3]> {
         let first = Release {
             version: "1",
             file_version: 0,
         };
-        let web = if kinds.contains(&Kind::TroubledFileVersion) {
-            if self == Self::Cabloy4 {
-                app["tenants"] = json!([SECOND_TENANT]);
-            }
-            self.deployment_like_example(first)?
+        let mut web = if kinds.contains(&Kind::TroubledFileVersion) {
+            self.deployment_like_example(first, own)?
         } else {
-            self.deployment("shop-web", first, &[])
+            self.deployment("shop-web", first, &own.variables(self))
         };
+        web["spec"]["replicas"] = json!(0);
         let package = json!({"name": "egg-born-module-shop-jobs", "version": "1.0.0", "eggBornModule": {"dependencies": {"a-base": "4.0.0", "fx-probe": "1.0.0"}}});
         let mut code = setup::code();
         let module = [
@@ -294,22 +301,14 @@ impl RealApp {
         for (file, text) in module {
             code["data"][file] = json!(text);
         }
-        let mut redis = setup::redis();
-        redis["roles"]["redlock"]["connections"] = json!(masters);
-        let shop = json!({
-            "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"},
-            "spec": {
-                "app": app, "workloads": [{"name": "shop-web"}], "redis": redis, "notifications": night::notifications(),
-                "startups": [{"name": "migrate", "target": {"http": {"path": "/api/shop/jobs/data/migrate"}}}],
-            },
-        });
-        Ok([shop, code, web].map(|object| object.to_string()))
+        Ok([code, customers::manifest(self), web].map(|object| object.to_string()))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operations::adoption::first_database;
 
     #[test]
     fn the_probes_of_the_examples_reach_the_port_of_the_real_apps() {
@@ -318,7 +317,8 @@ mod tests {
                 version: "1",
                 file_version: 0,
             };
-            let web = app.deployment_like_example(release).unwrap();
+            let own = OwnSettings::of_database(first_database(0));
+            let web = app.deployment_like_example(release, &own).unwrap();
             let container = &web["spec"]["template"]["spec"]["containers"][0];
             let port = container["ports"][0]["name"].as_str().unwrap();
             assert_eq!(container["livenessProbe"]["tcpSocket"]["port"], port);

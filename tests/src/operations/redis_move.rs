@@ -49,7 +49,7 @@ pub struct Database {
 
 impl Database {
     /// Returns the command that sends these words to the server. It fails if Redis answers with an error.
-    fn send(self, words: &str) -> String {
+    pub fn send(self, words: &str) -> String {
         let Self { host, db } = self;
         format!("kubectl exec deployment/audit -- redis-cli -e -h {host} -n {db} {words}")
     }

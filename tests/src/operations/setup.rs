@@ -5,7 +5,7 @@ use std::path::Path;
 use cabloy_testkit::npm;
 use serde_json::{Value, json};
 
-use super::{Config, night, placement::Placement};
+use super::{Config, adoption, night, own_settings::OwnSettings};
 use crate::testbed::{redis_manifest, shop_manifest};
 
 /// Redis servers of the app. Service `redis-main` leads to `redis-main` or `redis-standby`, which swap roles in a
@@ -59,11 +59,10 @@ pub fn secrets(changes: u32) -> Vec<Value> {
         .collect()
 }
 
-/// Returns all manifests. `faketime` is the library that shifts clocks.
+/// Returns all manifests, except the resource of a real app. `faketime` is the library that shifts clocks.
 pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
     let has_night = config.has_night();
     let has_receiver = has_night || config.app.is_some();
-    let masters = Placement::new(config.app, config.seed).masters;
     let servers = SERVERS.iter().map(|name| {
         // A server that restarts accepts the passwords in Secret `acl`. Its folder outlives the container.
         let secret = secret_of(name);
@@ -82,7 +81,8 @@ pub fn manifests(faketime: &Path, config: &Config) -> anyhow::Result<String> {
         }),
     ];
     let of_app = if let Some(app) = config.app {
-        app.manifests(masters, &config.kinds)?
+        let own = OwnSettings::of_database(adoption::first_database(config.seed));
+        app.manifests(&own, &config.kinds)?
     } else {
         let mut app = app();
         if config.is_generic {

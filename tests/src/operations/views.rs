@@ -1,7 +1,7 @@
 //! Reads what people see: `kubectl get`, `cabloy status` and the operator's metrics.
 
 use super::{
-    Operation, World,
+    Kind, Operation, World,
     truth::{Says, View},
 };
 
@@ -21,8 +21,11 @@ pub(super) async fn read(world: &World) -> [Result<View, String>; 3] {
     let table_output = output("kubectl get cabloycluster shop --output=wide").await;
     let status_output = output("cabloy status").await;
     // The results of native schedules are lost with the queues, and a daily one gets no new result during the test.
+    // Before an adoption, it runs in a pod that records no result.
+    let lacks_result =
+        |operation: &Operation| operation.loses_jobs() || operation.kind == Kind::Adopt;
     let mut operations = world.steps.iter().flat_map(|step| &step.operations);
-    let not_due = if operations.any(Operation::loses_jobs) {
+    let not_due = if operations.any(lacks_result) {
         daily_without_result(&status_output)
     } else {
         0

@@ -7,7 +7,7 @@ use cabloy_crds::object_names::BOOT_CONFIG_MAP;
 use cabloy_crds::resource::WorkloadKind;
 use cabloy_plan::{LiveWorkload, ObservedRevision, WorkloadRef};
 use cabloy_testkit::cache::sha256;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 /// What a user writes into the app's container.
@@ -69,6 +69,8 @@ pub(super) struct Deployment {
     pub is_paused: bool,
     name: String,
     injected: Value,
+    /// Time of its creation, if it has served since before the resource.
+    serves_since: Option<Timestamp>,
     /// Oldest first.
     revisions: Vec<Revision>,
 }
@@ -81,7 +83,22 @@ impl Deployment {
             is_paused: false,
             name: name.to_owned(),
             injected: Value::Null,
+            serves_since: None,
             revisions: Vec::new(),
+        }
+    }
+
+    /// Records that it has served for an hour without the operator. Returns the revision of those pods.
+    pub(super) fn serve_without_operator(&mut self) -> Revision {
+        let created = Timestamp::now() - SignedDuration::from_hours(1);
+        self.serves_since = Some(created);
+        Revision {
+            workload: self.name.clone(),
+            release: self.release.clone(),
+            hash: "plain".to_owned(),
+            injected: Value::Null,
+            number: 0,
+            created,
         }
     }
 
@@ -135,7 +152,12 @@ impl Deployment {
             json!({"metadata": self.injected["metadata"], "spec": {"containers": containers}});
         let spec =
             json!({"replicas": self.replicas, "paused": self.is_paused, "template": template});
-        let live = json!({"metadata": {"uid": self.name}, "spec": spec});
+        let mut live = json!({"metadata": {"uid": self.name}, "spec": spec});
+        if let Some(created) = self.serves_since {
+            live["metadata"]["creationTimestamp"] = json!(created.to_string());
+            live["status"] =
+                json!({"readyReplicas": self.replicas, "availableReplicas": self.replicas});
+        }
         (reference, Some(LiveWorkload(live)))
     }
 

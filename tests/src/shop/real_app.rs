@@ -109,8 +109,25 @@ impl RealApp {
     pub async fn new(framework: Framework, project: Project) -> Result<Self> {
         let (sources, database) = match framework {
             Framework::Cabloy4 => (cabloy4_sources()?, cabloy::database().await),
-            Framework::Vona => (vona_sources(project)?, full_app::database()),
+            Framework::Vona => (vona_sources(project, &json!({}))?, full_app::database()),
         };
+        Self::of_sources(project, sources, database)
+    }
+
+    /// Does the same for a Vona app that has `config` in its own `config.prod.ts`.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn vona_with(config: &Value) -> Result<Self> {
+        let project = Project::default();
+        Self::of_sources(
+            project,
+            vona_sources(project, config)?,
+            full_app::database(),
+        )
+    }
+
+    fn of_sources(project: Project, sources: Sources, database: MariaDb) -> Result<Self> {
         Ok(Self {
             redis: Redis::start(),
             project,
@@ -362,16 +379,18 @@ fn cabloy4_sources() -> Result<Sources> {
     Ok(Sources::Cabloy4(sources))
 }
 
-fn vona_sources(project: Project) -> Result<Sources> {
+fn vona_sources(project: Project, own_config: &Value) -> Result<Sources> {
     let tenants = project.tenants.iter().map(|name| (*name, json!({})));
-    let sources = full_app::Project::new(&json!({
+    let mut config = json!({
         "instance": {"instances": tenants.collect::<Value>()},
         "modules": {
             "a-startup": {"startup": {"debounce": project.debounce_ms}},
             // The lock of a process that has died in a startup must expire during a test.
             "a-redlock": {"lockTTL": 8_000},
         },
-    }));
+    });
+    cabloy::merge(&mut config, own_config);
+    let sources = full_app::Project::new(&config);
     sources.add_agent_module();
     let module = sources.dir().join("src/module/shop-release/src");
     add_module(&module, "vona.ts", "index.ts")?;

@@ -5,6 +5,7 @@
 use std::process::ExitStatus;
 
 use anyhow::{Context as _, Result};
+use jiff::Timestamp;
 
 use super::{App, LocalPod, Release, Revision, Shop};
 
@@ -124,6 +125,19 @@ impl<A: App> Shop<A> {
         pod.start_app(&self.app)?;
         self.pods.push(pod);
         Ok(name)
+    }
+
+    /// Starts a pod with neither agent nor preload, in a workload that is older than the resource. Call it before the
+    /// first reconciliation. The pod is not among [`Self::pods`], and ends when it is dropped.
+    ///
+    /// # Errors
+    /// There is no such workload, or the app does not start.
+    pub fn start_pod_before_resource(&mut self, workload: &str) -> Result<LocalPod> {
+        let revision = self.deployment(workload)?.serve_without_operator();
+        self.created = Some(Timestamp::now());
+        let mut pod = LocalPod::new(&format!("{workload}-plain"), revision, self.dir.path())?;
+        pod.start_app(&self.app)?;
+        Ok(pod)
     }
 
     /// Starts a pod of the newest revision, waits until it is ready, and returns its name.

@@ -20,6 +20,7 @@ macro_rules! stories {
     };
 }
 
+mod adoption;
 mod backlog;
 mod deploys;
 mod guard;
