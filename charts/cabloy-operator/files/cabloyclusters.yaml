@@ -444,7 +444,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What happens to the injected fields of the workloads when this resource is deleted. `Withdraw`: the operator
-                  removes them, which restarts the pods. `Orphan`: they stay, and agents keep running schedules. Default `Withdraw`.
+                  removes them all. `Orphan`: they stay, and agents keep running schedules. Default: the agent is removed, and the
+                  Redis settings and `configFrom` stay if the app needs them.
                 enum:
                 - Withdraw
                 - Orphan

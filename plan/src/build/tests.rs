@@ -12,6 +12,8 @@ use cabloy_crds::{
 use kube_core::ResourceExt as _;
 use serde_json::{Value, json};
 
+use cabloy_crds::names::CLIENT_FILE;
+
 use super::*;
 use crate::{
     observed::{ObservedRevision, PollResult},
