@@ -1,7 +1,7 @@
 //! Finds keys on a new server that are not provably this installation's, so that no copy overwrites them.
 //!
 //! All environments of an app have the same prefixes, and one without a resource has no entry among the [`Owners`]. So
-//! keys count as ours only beside one of our markers, which a replica, a backup and a server that the app has left have.
+//! keys count as ours only beside one of our markers. A replica, a backup and a former server of the app have one.
 //!
 //! New pods write keys and markers to the new server too, and later nothing tells those from earlier ones. So the first
 //! agent that examines a prefix stores its [`Finding`] there, and all later checks use that.

@@ -59,7 +59,7 @@ struct UsedServer {
 }
 
 impl UsedServer {
-    /// Returns the server of a switchover that was given up. Its last pod may be gone, and others have borrowed it since.
+    /// Returns the server of a switchover that was given up. Its last pod may be gone, but others have borrowed it.
     fn borrowed(client: &RedisClient) -> Self {
         Self {
             client: client.clone(),

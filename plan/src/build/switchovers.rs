@@ -161,7 +161,7 @@ impl Planner<'_> {
         let file = self.observed.agent_file.iter();
         let has_move = file
             .flat_map(|file| &file.moves)
-            .any(|open| !open.unused && !matches!(open.data, MovedData::Jobs { .. }));
+            .any(|open| !matches!(open.data, MovedData::Jobs { .. }));
 
         // If the edit restarts no pod, the same switchover would start again and again.
         let has_had_switchover = state.last_id > 0 || !state.given_up.is_empty();

@@ -118,7 +118,7 @@ pub(super) fn queue_prefix(
     }
 }
 
-/// Returns the prefix of a role's keys. The only connection of Vona has several, and that of the sign-ins stands for all.
+/// Returns the prefix of a role's keys. For the only connection of Vona, that of the sign-ins stands for all.
 fn key_prefix(app: &App, app_name: &str, role: &ResolvedRole) -> Option<String> {
     let mut clients = role.clients().iter();
     match clients.find_map(|client| client.key_prefix.clone()) {

@@ -135,15 +135,8 @@ impl Mover {
             doubt => doubt,
         };
 
-        // A confirmation answers all doubts, so the person must see this one too.
         let arrival = Arrival::of_move(&self.spec, &loaded.file);
-        let doubt = match (doubt, arrival.objection(from, to).await?) {
-            (None, Some(foreign)) => Some((Doubt::SharedNewServer, foreign)),
-            (Some((doubt, reason)), Some(foreign)) if doubt != Doubt::SharedNewServer => {
-                Some((doubt, format!("{reason}, and {foreign}")))
-            }
-            (doubt, _) => doubt,
-        };
+        let doubt = with_foreign_keys(doubt, arrival.objection(from, to).await?);
 
         // Workers outrank each other doubt, because a confirmation would skip this search too.
         if !self.spec.rolling
@@ -220,6 +213,20 @@ impl Mover {
             }
         }
         Ok(None)
+    }
+}
+
+/// Adds the objection to keys on the new server. A confirmation answers all doubts, so the person must see it too.
+fn with_foreign_keys(
+    doubt: Option<(Doubt, String)>,
+    objection: Option<String>,
+) -> Option<(Doubt, String)> {
+    match (doubt, objection) {
+        (None, Some(foreign)) => Some((Doubt::SharedNewServer, foreign)),
+        (Some((doubt, reason)), Some(foreign)) if doubt != Doubt::SharedNewServer => {
+            Some((doubt, format!("{reason}, and {foreign}")))
+        }
+        (doubt, _) => doubt,
     }
 }
 

@@ -54,7 +54,7 @@ impl World {
         self.agents_see(|progress| progress.old_server_outage = Some(outage(seconds)));
     }
 
-    fn old_server_is_lost_in(&mut self, seconds: i64) {
+    pub(super) fn old_server_is_lost_in(&mut self, seconds: i64) {
         self.details = Some(MoveDetails {
             old_server_lost_at: Some(self.observed.at + SignedDuration::from_secs(seconds)),
             ..MoveDetails::default()

@@ -442,6 +442,8 @@ fn no_server_is_active_before_a_pod_has_worked_with_it() {
     assert_eq!((world.all_open(), world.active("auth")), (&[][..], None));
     world.roll();
     world.reconcile();
+    assert_eq!(world.active("auth"), None, "its keys still move");
+    world.old_server_is_lost_in(0);
     world.reconcile();
     assert_eq!(world.active("auth").unwrap(), "a/0");
 }
