@@ -6,6 +6,7 @@ mod agent_file;
 mod agent_resources;
 mod app_port;
 mod boot_config_map;
+mod client_keys;
 mod containers;
 mod fixed_prefixes;
 mod former_secrets;

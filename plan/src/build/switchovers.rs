@@ -4,13 +4,12 @@
 //! asks for a withdrawal, and waits until an agent reports whether that or the commit came first.
 //! `tests/sim/src/switchover/operator.rs` is the model of these steps.
 //!
-//! * [`registers`] groups the clients that switch together, and [`keys`] says what happens to their keys.
+//! * [`registers`] groups the clients that switch together, and `client_keys` says what happens to their keys.
 //! * [`obstacles`] finds the edits that cannot be exact. `role_moves` handles those.
 //! * [`stages`] advances one switchover by the [`reports`] of the agents.
 //!
 //! The tests are in `role_moves/tests/switchovers.rs`, because they follow an edit through its rollout.
 
-mod keys;
 mod notices;
 mod obstacles;
 mod registers;
@@ -25,16 +24,15 @@ use cabloy_crds::{
     role_move::MovedData,
     switchover::{
         ActiveServer, Commit, FinishedSwitchover, GivenUpSwitchover, NamedClients, Stage,
-        Switchover, SwitchoverState,
+        SwitchedClient, Switchover, SwitchoverState,
     },
 };
 
-pub(super) use self::keys::switched_client;
 pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
-use super::role_moves::MoveNotice;
+use super::{client_keys::switched_client, role_moves::MoveNotice};
 use crate::{boot_connections::BootClients, observed::ObservedState, validate::ValidatedCluster};
 
 /// Result of this step.
@@ -312,6 +310,14 @@ impl Planner<'_> {
     fn wanted_registers(&self) -> Vec<Register> {
         let active = &self.next.state.active;
         registers(&self.validated.app.name, self.wanted, active)
+    }
+
+    fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
+        self.wanted
+            .iter()
+            .filter(|(name, _)| register.names.contains(name))
+            .map(|(name, client)| switched_client(self.validated, name, client))
+            .collect()
     }
 
     fn next_switchover(&mut self, register: Register, known: Option<&Switchover>) -> Switchover {

@@ -17,7 +17,7 @@ use cabloy_crds::{
 
 use super::{Boots, UsedServer, boots, used_servers};
 use crate::{
-    build::{Switchovers, switchovers::switched_client, wanted_clients},
+    build::{Switchovers, client_keys::switched_client, wanted_clients},
     observed::ObservedState,
     validate::{RoleData, ValidatedCluster},
 };

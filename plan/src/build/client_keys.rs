@@ -8,21 +8,10 @@ use cabloy_crds::{
     switchover::{NamedClient, SwitchedClient},
 };
 
-use super::{Planner, Register};
 use crate::validate::ValidatedCluster;
 
-impl Planner<'_> {
-    pub(super) fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
-        self.wanted
-            .iter()
-            .filter(|(name, _)| register.names.contains(name))
-            .map(|(name, client)| switched_client(self.validated, name, client))
-            .collect()
-    }
-}
-
 /// Returns what happens to the keys of a client.
-pub(in crate::build) fn switched_client(
+pub(super) fn switched_client(
     validated: &ValidatedCluster,
     name: &str,
     client: &NamedClient,
