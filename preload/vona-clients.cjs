@@ -107,7 +107,10 @@ async function keptClients(boot, { parts, used, own, evaluate, hasMerged }, give
  */
 function hasOwnSettings(boot, { parts, used, own }, followed) {
   if (boot.fixedPrefixes.length > 0) return false;
-  if (!boot.configMerge && Object.keys(own).some(key => (own[key] || '') !== (used[key] || ''))) return false;
+  const onlyLocksFollow = [...followed.keys()].every(name => name === 'redlock');
+  /** @type {(key: string) => boolean} */
+  const differs = key => (own[key] || '') !== (used[key] || '') && !(onlyLocksFollow && key === 'REDIS_DEFAULT_DB');
+  if (!boot.configMerge && followed.size > 0 && Object.keys(own).some(differs)) return false;
   return [...followed].every(([name, given]) => {
     const options = optionsOf(boot, parts, name);
     if (!options) return false;

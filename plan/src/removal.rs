@@ -111,7 +111,7 @@ pub fn plan_removal(
 
     let mut missing = Vec::new();
     if !finds_its_data {
-        missing.push(servers.describe());
+        missing.push(servers.describe(observed));
     }
     missing.extend(config_secrets(&kept).map(|name| format!("the settings of Secret {name}")));
     let advice = format!(

@@ -83,7 +83,7 @@ async fn each_role_of_vona_has_a_config_map_and_a_foreign_one_blocks_nothing() {
         .kubectl(&[
             "create",
             "configmap",
-            "shop-worker",
+            "shop-redis-worker",
             "--from-literal=own=yes",
         ])
         .await;
@@ -96,10 +96,10 @@ async fn each_role_of_vona_has_a_config_map_and_a_foreign_one_blocks_nothing() {
     stage.await_agent("deployment", "web").await;
     stage.settle("shop").await;
 
-    let queue = stage.get("configmap", "shop-queue").await;
+    let queue = stage.get("configmap", "shop-redis-queue").await;
     assert_eq!(queue["data"]["host"], "redis-main");
     assert_eq!(
-        stage.get("configmap", "shop-worker").await["data"],
+        stage.get("configmap", "shop-redis-worker").await["data"],
         json!({ "own": "yes" })
     );
     let status = stage.get("cabloycluster", "shop").await["status"].take();
@@ -126,7 +126,7 @@ async fn each_role_of_vona_has_a_config_map_and_a_foreign_one_blocks_nothing() {
     assert!(
         status["problems"]
             .to_string()
-            .contains("ConfigMap shop-worker"),
+            .contains("ConfigMap shop-redis-worker"),
         "{status:#}"
     );
 }

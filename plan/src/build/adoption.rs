@@ -48,11 +48,17 @@ pub(crate) struct AdoptedClients {
     earlier: BTreeMap<String, EarlierSettings>,
     /// States for the next `leader.json`.
     pub states: ClientStates,
+    /// Role whose server `CabloyJS` 4 gives to all clients without a role. Switchovers call those `default`.
+    default_role: Option<String>,
 }
 
 impl AdoptedClients {
     /// Returns whether the data of a client may be elsewhere than the resource has said, so that none must move.
     pub(crate) fn stays(&self, client: &str) -> bool {
+        let client = match &self.default_role {
+            Some(role) if client == DEFAULT_CONNECTION => role,
+            _ => client,
+        };
         match (self.states.get(client), self.earlier.get(client)) {
             (Some(state), _) => *state == ClientState::Stays,
             (None, Some(EarlierSettings::Own | EarlierSettings::Connection(_))) => true,
@@ -208,14 +214,12 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
         };
         let Some(earlier) = earlier else { continue };
 
-        let role = if wanted.role(name).is_some() {
-            name
-        } else {
-            DEFAULT_CONNECTION
-        };
-        let written = validated.spec.redis.roles.get(role);
-        let starts_empty = written.is_some_and(|role| role.data_move == Some(DataMove::None));
-        if starts_empty && !matches!(earlier, EarlierSettings::OwnOver(_)) {
+        let earlier_role = before
+            .as_ref()
+            .and_then(|before| before.clients().remove(name));
+        let is_edited = earlier_role.is_some_and(|role| role != client);
+        let role = wanted.role(name).map_or(DEFAULT_CONNECTION, |_| name);
+        if is_waived(validated, role, &earlier, is_edited) {
             continue;
         }
 
@@ -230,17 +234,35 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
             .states
             .extend(state.map(|state| (name.to_owned(), state)));
         // Another `boot.json` would replace the pods, so a client that follows stays listed until its next edit.
-        let earlier_role = before
-            .as_ref()
-            .and_then(|before| before.clients().remove(name));
-        let is_edited = earlier_role.is_some_and(|role| role != client);
         if !is_edited || state != Some(ClientState::Follows) || known.get(name) != state.as_ref() {
             adopted
                 .earlier
                 .insert(name.to_owned(), earlier.with_paths(&mounted));
         }
     }
+    if !adopted.earlier.is_empty() && wanted.role(DEFAULT_CONNECTION).is_none() {
+        adopted.default_role.clone_from(&wanted.file.default_role);
+    }
     adopted
+}
+
+/// Returns whether the user's word takes the place of the comparison.
+fn is_waived(
+    validated: &ValidatedCluster,
+    role: &str,
+    earlier: &EarlierSettings,
+    is_edited: bool,
+) -> bool {
+    let written = validated.spec.redis.roles.get(role);
+    let starts_empty = written.is_some_and(|role| role.data_move == Some(DataMove::None));
+    match earlier {
+        // The `move` of role `default` may be older than the upgrade, which must change nothing.
+        EarlierSettings::OwnOver(_) => starts_empty && role != DEFAULT_CONNECTION,
+        // Without agents, no report ever ends the comparison, and the app would follow no edit.
+        EarlierSettings::Own | EarlierSettings::Connection(_) => {
+            starts_empty || (is_edited && validated.agent.is_none())
+        }
+    }
 }
 
 /// Returns the settings with which the app works. Pods that have been ready count first, and among equals the newest.
@@ -283,6 +305,10 @@ fn has_run(workload: &Workload, validated: &ValidatedCluster, observed: &Observe
     let Some(created) = live.created() else {
         return false;
     };
+    // Its boot `ConfigMap` is lost, and the app may have moved since it last used its own settings.
+    if live.is_injected() {
+        return false;
+    }
     let is_older = Some(created) < validated.identity.created;
     let is_installed = observed.at.duration_since(created) > INSTALL_TIME;
     if live.progress(workload.reference.kind).available > 0 {

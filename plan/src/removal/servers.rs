@@ -158,10 +158,16 @@ impl Servers {
         Ok(())
     }
 
-    /// Names each server with its roles.
-    pub(super) fn describe(&self) -> String {
+    /// Names each server with its roles. A client that has never followed its role counts where it is.
+    pub(super) fn describe(&self, observed: &ObservedState) -> String {
+        let mut used = self.roles.clone();
+        for report in observed.client_reports(&observed.pods) {
+            for (name, kept) in &report.kept {
+                used.insert(name.clone(), vec![kept.client.clone()]);
+            }
+        }
         let mut roles = BTreeMap::<_, Vec<_>>::new();
-        for (role, clients) in &self.roles {
+        for (role, clients) in &used {
             for client in clients {
                 roles
                     .entry(describe(client))

@@ -68,7 +68,7 @@ pub struct Placement {
     default: usize,
     /// Number of edits of connection `default`.
     moves: u32,
-    /// Databases that the app has left by a switchover.
+    /// Databases that the app has left with its data.
     left: Vec<Database>,
     /// Whether the present database has lost its data since the last edit.
     has_lost_data: bool,
@@ -111,10 +111,10 @@ impl Placement {
 
         let has_lost_data =
             std::mem::take(&mut self.has_lost_data) || old_server == OldServer::Emptied;
-        let is_switchover = !matches!(old_server, OldServer::Full | OldServer::ReadOnly);
-        let may_delete_outdated = is_switchover && !has_lost_data && self.left.contains(&to);
+        let may_delete_outdated = !has_lost_data && self.left.contains(&to);
         self.left.retain(|left| *left != to);
-        if is_switchover {
+        // A server that takes no writes cannot be marked as left.
+        if old_server != OldServer::ReadOnly {
             self.left.push(from);
         }
         self.moves += 1;
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_return_with_the_data_of_a_switchover_may_delete_keys() {
+    fn only_a_return_with_the_data_to_a_marked_server_may_delete_keys() {
         let may_delete = |there, back| {
             let mut placement = Placement::new(Some(RealApp::Vona), 0);
             assert!(!placement.move_default(there).may_delete_outdated);
@@ -210,9 +210,9 @@ mod tests {
             back.may_delete_outdated
         };
         assert!(may_delete(OldServer::Healthy, OldServer::Restarting));
-        assert!(!may_delete(OldServer::Full, OldServer::Restarting));
+        assert!(!may_delete(OldServer::ReadOnly, OldServer::Restarting));
         assert!(!may_delete(OldServer::Healthy, OldServer::Emptied));
-        assert!(!may_delete(OldServer::Healthy, OldServer::ReadOnly));
+        assert!(may_delete(OldServer::Healthy, OldServer::ReadOnly));
     }
 
     #[test]

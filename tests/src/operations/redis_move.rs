@@ -60,6 +60,19 @@ impl Database {
         format!("until {set}; do sleep 1; done")
     }
 
+    /// Stores a key as a backup of `original` would: beside the app's entry among the owners of its prefix.
+    fn restore(self, key: &str, prefix: &str, original: Self) -> String {
+        let owners = format!("{prefix}cabloy-agent:users");
+        let fields = original.send(&format!("HKEYS {owners}"));
+        let entry = original.send(&format!("HGET {owners} \"$field\""));
+        let set = self.send(&format!("HSET {owners} \"$field\" \"$({entry})\""));
+        format!(
+            "until field=$({fields} | grep -m 1 '/shop '); do sleep 1; done\n\
+             until {set}; do sleep 1; done\n{}",
+            self.store(key)
+        )
+    }
+
     fn expect(self, key: &str) -> String {
         let Self { host, db } = self;
         let exists = self.send(&format!("EXISTS {key}"));
@@ -78,7 +91,7 @@ pub struct RedisMove {
     pub from: Database,
     pub to: Database,
     pub old_server: OldServer,
-    /// Whether the app has left the new server by a switchover, and has not just lost its data.
+    /// Whether the app has left the new server with its data, and has not just lost its data.
     pub may_delete_outdated: bool,
 }
 
@@ -110,7 +123,11 @@ impl RedisMove {
         ));
         let [rolled_out, data_moved] = AWAIT_END.map(str::to_owned);
 
-        let mut lines = vec![from.store(&of_app), to.store(&restored), to.store(&foreign)];
+        let mut lines = vec![
+            from.store(&of_app),
+            to.restore(&restored, prefix, from),
+            to.store(&foreign),
+        ];
         match old_server {
             OldServer::Healthy => lines.extend([edit, rolled_out, data_moved]),
             OldServer::Full => lines.extend([

@@ -151,6 +151,7 @@ fn a_client_stays_in_its_own_database_until_the_operator_knows_that_it_follows()
         assert_eq!(places, [place(&redis, 3), place(&redis, 5)]);
         let kept = json!({"client": at(&redis, 5), "hasPassword": false, "isSameServer": true});
         assert_eq!(report["kept"]["queue"], kept);
+        assert_eq!(report["hasOwnSettings"], true, "{report}");
         serde_json::from_value::<cabloy_crds::adoption::ClientsReport>(report).unwrap();
 
         shop.adopt(&json!("own"), &json!({"queue": "Follows"}));

@@ -536,6 +536,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  adoption.cjs: |
+    the preload script
   agent.cjs: |
     the preload script
   auth.json: |
@@ -570,7 +572,7 @@ data:
         "/etc/cabloy/app-config/0"
       ],
       "guardsStartups": true,
-      "assumesDatabase": true,
+      "adoption": {},
       "defaultRole": "auth",
       "takesOver": [
         "shop-report.sync"
@@ -739,6 +741,8 @@ data:
     }
   bullmq.cjs: |
     the preload script
+  cabloy4-clients.cjs: |
+    the preload script
   cabloy4-config.cjs: |
     the preload script
   cabloy4.cjs: |
@@ -754,6 +758,8 @@ data:
       }
     }
   clients.cjs: |
+    the preload script
+  compare-servers.cjs: |
     the preload script
   connect-gate.cjs: |
     the preload script
@@ -856,6 +862,8 @@ data:
   twin.cjs: |
     the preload script
   vona-app.cjs: |
+    the preload script
+  vona-clients.cjs: |
     the preload script
   vona-config.cjs: |
     the preload script

@@ -292,6 +292,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  adoption.cjs: |
+    the preload script
   agent.cjs: |
     the preload script
   auth.json: |
@@ -320,7 +322,7 @@ data:
       ],
       "configFrom": [],
       "guardsStartups": true,
-      "assumesDatabase": true,
+      "adoption": {},
       "defaultRole": "auth",
       "borrowing": {
         "leaderFile": "/etc/cabloy/config/leader.json",
@@ -427,6 +429,8 @@ data:
     }
   bullmq.cjs: |
     the preload script
+  cabloy4-clients.cjs: |
+    the preload script
   cabloy4-config.cjs: |
     the preload script
   cabloy4.cjs: |
@@ -438,6 +442,8 @@ data:
       "db": 0
     }
   clients.cjs: |
+    the preload script
+  compare-servers.cjs: |
     the preload script
   connect-gate.cjs: |
     the preload script
@@ -514,6 +520,8 @@ data:
   twin.cjs: |
     the preload script
   vona-app.cjs: |
+    the preload script
+  vona-clients.cjs: |
     the preload script
   vona-config.cjs: |
     the preload script

@@ -108,6 +108,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  adoption.cjs: |
+    the preload script
   agent.cjs: |
     the preload script
   blocking-read.cjs: |
@@ -127,6 +129,7 @@ data:
         "/etc/cabloy/app-config/0"
       ],
       "configMerge": true,
+      "adoption": {},
       "fixedPrefixes": [],
       "borrowing": {
         "leaderFile": "/etc/cabloy/config/leader.json",
@@ -254,11 +257,15 @@ data:
     the preload script
   bullmq.cjs: |
     the preload script
+  cabloy4-clients.cjs: |
+    the preload script
   cabloy4-config.cjs: |
     the preload script
   cabloy4.cjs: |
     the preload script
   clients.cjs: |
+    the preload script
+  compare-servers.cjs: |
     the preload script
   connect-gate.cjs: |
     the preload script
@@ -321,6 +328,8 @@ data:
   twin.cjs: |
     the preload script
   vona-app.cjs: |
+    the preload script
+  vona-clients.cjs: |
     the preload script
   vona-config.cjs: |
     the preload script

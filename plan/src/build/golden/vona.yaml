@@ -39,6 +39,158 @@ metadata:
 ---
 apiVersion: v1
 data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-broadcast
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-cache
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-io
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-limiter
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-model
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-queue
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-summer
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-worker
+  namespace: prod
+---
+apiVersion: v1
+data:
   agent.json: |
     {
       "format": 2,
@@ -166,6 +318,8 @@ metadata:
 ---
 apiVersion: v1
 data:
+  adoption.cjs: |
+    the preload script
   agent.cjs: |
     the preload script
   blocking-read.cjs: |
@@ -182,7 +336,7 @@ data:
         "redlock"
       ],
       "configFrom": [],
-      "assumesDatabase": true,
+      "adoption": {},
       "fixedPrefixes": [],
       "borrowing": {
         "leaderFile": "/etc/cabloy/config/leader.json",
@@ -310,11 +464,15 @@ data:
     the preload script
   bullmq.cjs: |
     the preload script
+  cabloy4-clients.cjs: |
+    the preload script
   cabloy4-config.cjs: |
     the preload script
   cabloy4.cjs: |
     the preload script
   clients.cjs: |
+    the preload script
+  compare-servers.cjs: |
     the preload script
   connect-gate.cjs: |
     the preload script
@@ -379,6 +537,8 @@ data:
   twin.cjs: |
     the preload script
   vona-app.cjs: |
+    the preload script
+  vona-clients.cjs: |
     the preload script
   vona-config.cjs: |
     the preload script

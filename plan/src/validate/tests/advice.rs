@@ -70,7 +70,7 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::PortUnclear, Kind::AppUnhealthy], ALL, "app.port", "3000"),
     (&[Kind::AppUnhealthy], ALL, "app.healthPath", "/health"),
     (&[Kind::AppUnhealthy], FRAMEWORKS, "app", "{framework: generic}"),
-    (&[Kind::OtherDatabase], VONA, "redis.db", "3"),
+    (&[Kind::OtherDatabase], FRAMEWORKS, "redis.roles.cache.move", "None"),
     (&[Kind::DatabaseIgnored], ALL, "redis",
         "{connections: {default: {secretRef: {name: a, keys: {url: url}}, db: 3}}}"),
     (&[Kind::UpdateAvailable], ALL, "agent.update", "Manual"),

@@ -45,7 +45,8 @@ impl World {
 
     /// Returns an app whose workload has served for `age` seconds when it gets its resource.
     pub(super) fn adopted(spec: &Value, age: i64, status: &Value) -> Self {
-        let mut world = Self::with(spec.clone());
+        let mut world = Self::with(json!({}));
+        world.spec = spec.clone();
         let created = world.observed.at - SignedDuration::from_secs(age);
         world.created = Some(world.observed.at);
         world.observed.pods.clear();
@@ -69,7 +70,7 @@ impl World {
 
     /// Returns a Vona app with one connection whose pod has the files of 0.6.0.
     fn upgraded() -> Self {
-        let mut world = Self::running(&json!({ "app": { "framework": "vona" } }));
+        let mut world = Self::running(&json!({ "app": { "name": "shop", "framework": "vona" } }));
         let boot = world.observed.pods[0].boot_config_map.clone().unwrap();
         let mut map = world.observed.config_maps.remove(&boot).unwrap();
         let text = map.data.as_mut().unwrap().get_mut(BOOT_FILE).unwrap();
@@ -180,7 +181,7 @@ fn writing_the_lines_moves_nothing_and_the_next_edit_moves_everything() {
 
         world.edit_field("/redis/host", json!("b"));
         assert_eq!(world.compared(), json!({}));
-        assert_eq!(world.open().from.server, "a:6379/3");
+        assert_eq!(world.all_open()[0].from.server, "a:6379/3");
         assert!(
             world
                 .planned
@@ -292,4 +293,20 @@ fn the_first_move_after_an_upgrade_leaves_out_only_a_client_that_is_elsewhere() 
         "{copied:?}"
     );
     assert_eq!(world.moves("default"), ["a b"]);
+}
+
+#[test]
+fn neither_lost_files_nor_the_lack_of_agents_return_an_app_to_its_own_settings() {
+    let mut world = World::serving(&json!({ "redis": { "host": "a" } }), &json!({}));
+    world.observed.config_maps.clear();
+    world.observed.agent_file = None;
+    world.reconcile();
+    assert_eq!(world.compared(), json!({}));
+
+    let alone = json!({ "redis": { "host": "a" }, "agent": { "enabled": false }, "nativeSchedules": "Ignore" });
+    let mut world = World::adopted(&alone, 61, &json!({}));
+    world.reconcile();
+    assert_eq!(world.compared()["cache"], "own");
+    world.edit_field("/redis/host", json!("b"));
+    assert_eq!(world.compared(), json!({}));
 }

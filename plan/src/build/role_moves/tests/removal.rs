@@ -151,3 +151,11 @@ fn a_new_resource_compares_with_the_settings_that_have_stayed() {
     assert_eq!(world.all_open(), []);
     assert_eq!(world.planned.open, []);
 }
+
+#[test]
+fn the_advice_names_the_place_of_a_client_that_has_never_followed() {
+    let mut world = World::running(&json!({}));
+    let client = json!({ "host": "a", "port": 6379, "db": 3 });
+    world.preload_reports(&json!({ "kept": { "queue": { "client": client } } }));
+    assert!(world.kept().advice.contains("Redis a:6379/3 for queue."));
+}
