@@ -124,4 +124,5 @@ spec:
       - {name: finance, type: Feishu, schedules: [nightly-report], details: false}
       - {name: watchdog, type: Heartbeat}
   rollout: {onRedisChange: Restart}
+  # Without this line, a deletion leaves the Redis settings that the app needs.
   deletionPolicy: Withdraw

@@ -5,4 +5,4 @@ metadata:
 spec:
   app: {framework: vona}
   workloads: [{name: shop-web}]
-  redis: {host: redis, db: 0}
+  redis: {host: redis}

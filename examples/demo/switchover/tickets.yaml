@@ -5,7 +5,7 @@ metadata: {name: tickets}
 spec:
   app: {framework: vona, configMerge: true}
   workloads: [{name: tickets-web}]
-  redis: {host: redis, db: 0}
+  redis: {host: redis}
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -60,7 +60,8 @@ export const LONGER_ADVICE = {
     '工作负载的清单自己设置了 `NODE_OPTIONS`，所以新 Pod 没有 Operator 的脚本：它们不等待迁移，也不执行命令，框架应用还会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
   NameConflict: '清单使用了 agent 需要的名称或端口。请给提示中的对象改名。如果是端口，请给该容器换一个端口；容器并不监听它时，删除声明即可。',
   ConfigMapConflict: 'Pod 需要一个 ConfigMap，但别人已经创建了同名的对象。请给那个 ConfigMap 或 CabloyCluster 改名。',
-  OtherDatabase: '清单指定了 0 以外的数据库，而资源没有指定，所以应用现在使用数据库 0。请在 Redis 主机旁的 `db` 中写明原来的数据库；确实要用 0 时请写 `db: 0`。',
+  OtherDatabase:
+    '应用的数据不在资源指定的 Redis 数据库中。它的客户端留在原处，应用继续提供服务。请把提示信息末尾的内容写进资源，这不会迁移任何数据。如果想换一台服务器，请之后再修改资源。如果想放弃这些数据，请改为在角色中写 `move: None`。',
   UpdateAvailable: '请对工作负载运行 `kubectl rollout restart`。这会更新 agent，除非 `agent.update` 是 `Manual`。',
   AwaitingRedis: '新指定的服务器没有响应，可能仍在启动。两分钟后原因会变为 `RedisTestFailed`。请启动服务器，或者改正地址。服务器响应后，修改会自动继续。',
   MovingData: '`DataMoved` 变为 True 之前，请保留旧服务器和它的 Secret。',
