@@ -5,7 +5,7 @@
 // after a move, the app's own settings are outdated. `docs/internals/adoption.md` has the rules.
 'use strict';
 
-const { resolveFileRefs } = require('./boot-files.cjs');
+const { StartupError, resolveFileRefs } = require('./boot-files.cjs');
 const { log } = require('./hooks.cjs');
 const { completeAddress, ownOptions, toRedisOptions } = require('./redis-options.cjs');
 
@@ -53,25 +53,56 @@ function isSameConnection(own, used) {
 }
 
 /**
+ * @param {any} client A connection that the resource has had. Users delete the Secrets of such a one.
+ * @param {string} dir
+ * @returns {any} Its options, as far as they are known.
+ */
+function readEarlier(client, dir) {
+  if (!client) return undefined;
+  try {
+    return toRedisOptions(completeAddress(resolveFileRefs(client, dir, new Set()), dir, new Set()));
+  } catch (error) {
+    if (!(error instanceof StartupError)) throw error;
+    const { host, port, sentinels, name, db, keyPrefix } = client;
+    const address = typeof host === 'object' ? { host: 'unknown.invalid', port: 6379 } : { host, port };
+    return toRedisOptions({ ...address, sentinels, name, db, ...(keyPrefix === undefined ? {} : { keyPrefix }) });
+  }
+}
+
+/**
  * @param {any} boot
- * @returns {{name: string, stays: boolean, base?: any, connection?: any}[]} The clients to compare.
+ * @returns {{name: string, stays: boolean, place?: any, base?: any, connection?: any}[]} The clients to compare.
  */
 function pendingClients({ adoption = {}, borrowing, dir }) {
   const entries = Object.entries(adoption.clients || {});
   if (entries.length === 0) return [];
   const { LeaderFile } = require('./leader-file.cjs');
-  const states = borrowing ? new LeaderFile(borrowing, client => client).read().adoption : adoption.states || {};
-  /** @type {(client: any) => any} */
-  const read = client =>
-    client && toRedisOptions(completeAddress(resolveFileRefs(client, dir, new Set()), dir, new Set()));
+  const states = borrowing ? new LeaderFile(borrowing, client => client).read().adoption : adoption.states;
+  const { follows = [], stays = {} } = states || {};
   return entries
-    .filter(([name]) => states[name] !== 'Follows')
+    .filter(([name]) => !follows.includes(name))
     .map(([name, earlier]) => ({
       name,
-      stays: states[name] === 'Stays',
-      base: read(earlier.ownOver),
-      connection: read(earlier.connection),
+      stays: name in stays,
+      place: stays[name],
+      base: readEarlier(earlier.ownOver, dir),
+      connection: readEarlier(earlier.connection, dir),
     }));
+}
+
+/**
+ * The user may have deleted the app's own settings since another process has found the data.
+ * @param {any} own
+ * @param {any} given
+ * @param {any} place What that process has reported, if any has.
+ * @returns {any} Options that lead to the data.
+ */
+function atKnownPlace(own, given, place) {
+  if (!place) return own;
+  const { host, port, sentinels = null, name = null, db, keyPrefix = own.keyPrefix } = place.client;
+  if (serverOf(own) === serverOf(place.client)) return { ...own, db, keyPrefix };
+  const hasSameLogin = place.isSameServer || serverOf(given) === serverOf(place.client);
+  return ownOptions({ ...(hasSameLogin ? given : own), host, port, sentinels, name, path: null, db, keyPrefix });
 }
 
 /**
@@ -101,17 +132,22 @@ function describe(options, isSameServer) {
 function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
   const differing = [];
   report.unmoved = [];
-  for (const { name, stays, base, connection } of pending) {
+  for (const { name, stays, place, base, connection } of pending) {
     const written = ownOf(name, base);
     const masters = (given.get(name) || []).map(ownOptions);
     if (masters.length === 0 || !(written || connection)) continue;
-    const own = ownOptions({ ...written, ...connection });
+    let own = atKnownPlace(ownOptions({ ...written, ...connection }), masters[0], place);
+    // The resource has always given the login of this server, and may have changed it since.
+    const earlier = base || connection;
+    if (earlier && [own, masters[0]].every(options => serverOf(options) === serverOf(earlier))) {
+      own = { ...masters[0], db: own.db, keyPrefix: own.keyPrefix };
+    }
     /** @type {(other: any) => any} */
     const comparable = other => (ignoresDb(name) ? { ...other, db: own.db } : other);
-    if (base && isSamePlace(own, comparable({ ...base, keyPrefix: own.keyPrefix }))) continue;
+    if (base && !stays && isSamePlace(own, comparable({ ...base, keyPrefix: own.keyPrefix }))) continue;
     if (base) report.unmoved.push(name);
     if (masters.some(master => isSamePlace(own, comparable(master)))) continue;
-    const prefix = masters[0].keyPrefix || `${name}_${boot.app}:`;
+    const prefix = masters[0].keyPrefix || `${name === 'queue' ? 'bull' : name}_${boot.app}:`;
     differing.push({ name, stays, prefix, own, given: comparable(masters[0]) });
   }
 
@@ -122,6 +158,10 @@ function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
   for (const pair of differing) {
     const { name, own } = pair;
     const relation = relations[unclear.indexOf(pair)] || 'same';
+    if (relation === 'unknown' && !pair.stays) {
+      const where = `neither ${serverOf(own)} nor ${serverOf(pair.given)} answers, so it is unknown which has its data`;
+      throw new StartupError(`Redis client ${name}`, where, 'start the server');
+    }
     // An address at which another process has found the client's data is no placeholder.
     if (relation === 'silent' && !pair.stays) continue;
     if (relation === 'same' && hasSameKeys(own, pair.given)) continue;

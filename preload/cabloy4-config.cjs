@@ -135,7 +135,7 @@ function hookLoader(loader, filename, readBoot4, drain) {
     current = read();
     const result = loadConfig.apply(this, arguments);
     loadedConfig = this.config;
-    if (current) applyClients(this.config, current);
+    if (current) orExit(() => applyClients(this.config, current));
     if (current && drain) require('./drain.cjs').hookClose(this.app, drain);
     current = undefined;
     return result;

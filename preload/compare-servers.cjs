@@ -20,7 +20,7 @@ const RETRY_MS = 250;
  */
 
 /**
- * `silent`: only the resource's server answers, or nothing has the own address. `unknown`: neither answers.
+ * `silent`: the own address is a placeholder, or only the resource's server answers. `unknown`: neither answers.
  * @typedef {'same' | 'other' | 'silent' | 'unknown'} Relation
  */
 
@@ -47,7 +47,7 @@ function exchange({ host, port, path }, tls, commands) {
       const lines = text.split('\r\n').slice(0, -1);
       // ioredis also goes on if the server needs no password.
       const error = lines.find(line => line.startsWith('-') && !/no password is set|without any password/.test(line));
-      if (error) socket.destroy(new Error(error));
+      if (error) socket.destroy(Object.assign(new Error(error), { reply: error.slice(1).split(' ')[0] }));
       else if (lines.includes('+PONG')) resolve(lines.filter(line => !/^[-+*$:]/.test(line)));
     });
     socket.write([...commands, ['PING']].map(encode).join(''));
@@ -76,25 +76,26 @@ async function findMaster(options) {
   return { host, port };
 }
 
-/** @type {(error: any) => boolean} A name that does not exist, or the server on a developer's computer. */
-const isPlaceholder = ({ code, address }) =>
-  code === 'ENOTFOUND' || code === 'ENOENT' || (code === 'ECONNREFUSED' && /^(127\.|::1$|$)/.test(address || ''));
+/** @type {(error: any) => boolean} A reserved name, or the server on a developer's computer. */
+const isPlaceholder = ({ code, address = '', hostname = '' }) =>
+  hostname.endsWith('.invalid') || code === 'ENOENT' || (code === 'ECONNREFUSED' && /^(127\.|::1$|$)/.test(address));
 
 /**
  * @param {any} options
  * @param {number} db
  * @param {string[]} command
+ * @param {number} retryMs Time in which a failed connection is tried again.
  * @returns {Promise<{replies?: string[], error?: any}>}
  */
-async function run(options, db, command) {
+async function run(options, db, command, retryMs = TIMEOUT_MS) {
   const select = db === 0 ? [] : [['SELECT', String(db)]];
   const commands = [...login(options.username, options.password), ...select, command];
-  const end = Date.now() + TIMEOUT_MS;
+  const end = Date.now() + retryMs;
   for (;;) {
     try {
       return { replies: await exchange(await findMaster(options), options.tls, commands) };
     } catch (error) {
-      if (isPlaceholder(error) || Date.now() + RETRY_MS >= end) return { error };
+      if (isPlaceholder(error) || /** @type {any} */ (error).reply || Date.now() + RETRY_MS >= end) return { error };
     }
     await new Promise(resolve => setTimeout(resolve, RETRY_MS));
   }
@@ -108,8 +109,15 @@ async function compare({ prefix, own, given }) {
   const token = require('crypto').randomBytes(16).toString('hex');
   const key = `${prefix}cabloy-agent:marker:${token}`;
   const { error } = await run(own, own.db, ['EXISTS', key]);
+  // The app cannot have run with a login that the server refuses. Any other error shows a server that it may use.
+  if (error && error.reply) return /^(WRONGPASS|NOAUTH)$/.test(error.reply) ? 'silent' : 'other';
   if (error && isPlaceholder(error)) return 'silent';
-  if (error) return (await run(given, given.db, ['EXISTS', key])).error ? 'unknown' : 'silent';
+  if (error) {
+    // Both may be names of one server that restarts. The name of a single pod does not even exist meanwhile.
+    const other = (await run(given, given.db, ['EXISTS', key])).error;
+    if (other && !other.reply) return 'unknown';
+    if ((await run(own, own.db, ['EXISTS', key], 0)).error) return 'silent';
+  }
 
   const written = await run(given, own.db, ['SET', key, token, 'PX', String(4 * TIMEOUT_MS)]);
   if (written.error) return 'other';

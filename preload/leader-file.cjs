@@ -24,7 +24,7 @@ const { log } = require('./hooks.cjs');
  * @typedef {object} Contents
  * @property {Record<string, {number: number, location: Location}>} active
  * @property {{register: string, to: Location, clients: {name: string}[], stage: {name: string}}[]} open Switchovers.
- * @property {Record<string, 'Follows' | 'Stays'>} adoption What the operator knows of the clients that it takes over.
+ * @property {object} adoption What the operator knows of the clients that it takes over.
  * @property {{from: object, data: {jobs?: {prefix: string}}, unused?: boolean}[]} moves
  */
 

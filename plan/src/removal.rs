@@ -9,7 +9,7 @@
 mod servers;
 
 use cabloy_crds::{
-    adoption::{Adoption, ClientState, EarlierSettings},
+    adoption::{Adoption, EarlierSettings},
     agent_config::{BootFile, to_text},
     digest::hex,
     names::{BOOT_DIR, BOOT_FILE, COMMANDS_FILE, HOLD_FILE},
@@ -116,7 +116,8 @@ pub fn plan_removal(
     missing.extend(config_secrets(&kept).map(|name| format!("the settings of Secret {name}")));
     let advice = format!(
         "{reference} has lost its agent, and keeps the settings that the app may lack. Write them \
-         into its manifest or its image: {}. Then run kubectl annotate {}/{} --namespace {} \
+         into its manifest or its image, and keep their Secrets until then: {}. Then run \
+         kubectl annotate {}/{} --namespace {} \
          {INJECT}=false",
         missing.join("; "),
         reference.kind.as_str().to_lowercase(),
@@ -202,8 +203,8 @@ fn remove_agent(settings: &mut Value, file: &BootFile, observed: &ObservedState)
             .as_ref()
             .map(|file| &file.operator_state.adoption);
         let mut states = known.cloned().unwrap_or_default();
-        clients.retain(|name, _| states.get(name) != Some(&ClientState::Follows));
-        states.retain(|name, _| clients.contains_key(name));
+        let follows = std::mem::take(&mut states.follows);
+        clients.retain(|name, _| !follows.contains(name));
         settings["adoption"] = json!(Adoption { clients, states });
     }
 }

@@ -159,6 +159,10 @@ impl Processes {
             .find_map(|report| report.node_options.clone())
     }
 
+    pub(crate) fn have_connected(&self) -> bool {
+        self.changed_at.is_some()
+    }
+
     /// Returns what all processes report about their Redis clients.
     pub(crate) fn redis_clients(&self) -> Option<ClientsReport> {
         self.reports

@@ -7,11 +7,12 @@ mod missing_runner;
 mod problems;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use cabloy_crds::adoption::ClientsReport;
 use cabloy_crds::agent_status::{
-    AgentStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem, RevisionStatus,
-    ScheduleStatus, SigningStatus,
+    AgentStatus, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem,
+    RevisionStatus, ScheduleStatus, SigningStatus,
 };
 use cabloy_crds::schedule_state::Place;
 use cabloy_crds::task_id::TaskId;
@@ -20,6 +21,9 @@ use self::problems::{master_problem, problem, silent_startups, startup_problems,
 use super::overview::Overview;
 use crate::config::reload::ConfigState;
 use crate::election::{self, Elector, NodeStatus, Owner, Role};
+
+/// Time in which the processes of a running app find an agent that has restarted.
+const RECONNECT_TIME: Duration = Duration::from_secs(5);
 
 impl Overview {
     /// Returns the content of `/status`.
@@ -69,7 +73,7 @@ impl Overview {
         let moves = config.loaded.iter().flat_map(|loaded| &loaded.file.moves);
         let ready_since = self.ready_since();
         let boot = self.pod.processes.borrow().boot_state(app.healthy);
-        let redis_clients = self.redis_clients();
+        let redis_clients = self.redis_clients(&app);
         let mut status = AgentStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster: config
@@ -123,11 +127,12 @@ impl Overview {
         status
     }
 
-    /// A process connects before it serves. If none has, the preload has not found the framework, and keeps no client.
-    fn redis_clients(&self) -> Option<ClientsReport> {
-        let is_ready = self.pod.is_ready();
+    /// A process connects before it serves. If the app answers and none ever has, the preload has not found the
+    /// framework, and keeps no client.
+    fn redis_clients(&self, app: &AppStatus) -> Option<ClientsReport> {
+        let has_had_time = self.pod.app_age().is_some_and(|age| age > RECONNECT_TIME);
         let processes = self.pod.processes.borrow();
-        if is_ready && processes.reports.is_empty() {
+        if app.healthy && has_had_time && !processes.have_connected() {
             return Some(ClientsReport::default());
         }
         processes.redis_clients()

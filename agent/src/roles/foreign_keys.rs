@@ -6,6 +6,8 @@
 //! New pods write keys and markers to the new server too, and later nothing tells those from earlier ones. So the first
 //! agent that examines a prefix stores its [`Finding`] there, and all later checks use that.
 
+use std::time::Duration;
+
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::redis_edit::{IncomingKeys, Unverified};
 use cabloy_crds::role_contents::RoleContents;
@@ -21,6 +23,9 @@ use super::transfer::{AGENT_INFIX, RETENTION, millis};
 use crate::bullmq::scan::{Scan, escape};
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
+
+/// Lifetime of the finding of a test. The edit may be reverted, and another environment may come to the server.
+const PREVIEW_RETENTION: Duration = Duration::from_mins(30);
 
 /// What a prefix had before the app arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,8 +122,10 @@ impl<'a> Arrival<'a> {
                     None => None,
                 },
             };
-            if let Some(Finding::Foreign { key, .. }) = finding {
-                foreign.get_or_insert(key);
+            match finding {
+                Some(Finding::Foreign { key, .. }) => _ = foreign.get_or_insert(key),
+                Some(Finding::Empty | Finding::Own) => self.retain(to, prefix, RETENTION).await?,
+                None => {}
             }
         }
         Ok(foreign)
@@ -139,7 +146,9 @@ impl<'a> Arrival<'a> {
             }
         }
         for (prefix, found) in new {
-            self.store_first(to, prefix, &found).await?;
+            if self.store_first(to, prefix, &found).await? == Some(Finding::Empty) {
+                self.retain(to, prefix, PREVIEW_RETENTION).await?;
+            }
         }
         Ok(None)
     }
@@ -274,6 +283,14 @@ impl<'a> Arrival<'a> {
             to.query_if_allowed::<()>(write.arg("NX")).await?;
         }
         self.stored(to, prefix).await
+    }
+
+    async fn retain(&self, to: &OpenServer, prefix: &str, time: Duration) -> Result<(), Error> {
+        if let Some(key) = self.key(prefix) {
+            to.query_if_allowed::<()>(command("PEXPIRE", key).arg(millis(time)))
+                .await?;
+        }
+        Ok(())
     }
 
     fn write(&self, prefix: &str, finding: &Finding) -> Option<redis::Cmd> {

@@ -55,16 +55,37 @@ impl EarlierSettings {
     }
 }
 
-/// States of the adopted clients about which processes have reported, by name.
-pub type ClientStates = BTreeMap<String, ClientState>;
+/// What the operator knows of the adopted clients, by name. One about which no process has reported is in neither.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ClientStates {
+    /// Clients whose data is where the resource says. No process compares them again.
+    #[serde(skip_serializing_if = "is_default")]
+    pub follows: BTreeSet<String>,
+    /// Clients whose data is not where the resource has said, so no edit moves any. Each has its place if all workloads
+    /// have the same one. That still holds when the user deletes the app's own settings.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stays: BTreeMap<String, Option<KeptClient>>,
+}
 
-/// What the operator knows of an adopted client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+impl ClientStates {
+    /// Returns the state of a client.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<ClientState> {
+        if self.stays.contains_key(name) {
+            Some(ClientState::Stays)
+        } else {
+            self.follows.contains(name).then_some(ClientState::Follows)
+        }
+    }
+}
+
+/// List of [`ClientStates`] that has a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientState {
-    /// Its data is where the resource says. No process compares it again.
+    /// See [`ClientStates::follows`].
     Follows,
-    /// Its data is not where the resource has said, so no edit moves any. An unknown state counts as this.
-    #[serde(other)]
+    /// See [`ClientStates::stays`].
     Stays,
 }
 

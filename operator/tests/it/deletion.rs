@@ -63,7 +63,9 @@ async fn deletion_does_not_wait_for_an_operator() {
     let stage = Stage::set("uninstall").await;
     stage.apply(&deployment("web")).await;
     let before = manifest(&stage.get("deployment", "web").await);
-    stage.apply(&shop(&json!({}))).await;
+    stage
+        .apply(&shop(&json!({ "deletionPolicy": "Withdraw" })))
+        .await;
     stage.await_agent("deployment", "web").await;
     stage.settle("shop").await;
     let injected = manifest(&stage.get("deployment", "web").await);
@@ -214,6 +216,8 @@ async fn deletion_restores_the_manifest_with_names_like_ours_in_it() {
     stage.await_agent("statefulset", "db").await;
     stage.settle("shop").await;
     stage.delete("shop").await;
+    stage.remove_kept_settings("deployment", "web").await;
+    stage.remove_kept_settings("statefulset", "db").await;
     assert_eq!(manifests().await, before);
 }
 
@@ -272,7 +276,7 @@ async fn the_definition_can_be_deleted_before_everything_else() {
     };
     apply(&deployment("web")).await;
     let before = web().await;
-    apply(&shop(&json!({}))).await;
+    apply(&shop(&json!({ "deletionPolicy": "Withdraw" }))).await;
     until("the agent", SOON, async || agent(&web().await).is_some()).await;
     let delete = ["delete", "crd", "cabloyclusters.cabloy.io", "--timeout=30s"];
     let _ = cluster.kubectl(&delete).await.success();

@@ -291,6 +291,22 @@ impl Stage {
             .collect()
     }
 
+    /// Follows the advice for a workload that has kept its settings, and removes the advised annotation afterwards.
+    pub async fn remove_kept_settings(&self, kind: &str, name: &str) {
+        let advice = async || {
+            self.get(kind, name).await["metadata"]["annotations"]["cabloy.io/kept-settings"].take()
+        };
+        let advised = text(&advice().await);
+        let (_, command) = advised.split_once("run kubectl ").expect("advice");
+        self.kubectl(&command.split(' ').collect::<Vec<_>>()).await;
+        until("the settings to go", SOON, async || {
+            advice().await.is_null()
+        })
+        .await;
+        self.kubectl(&["annotate", kind, name, "cabloy.io/inject-"])
+            .await;
+    }
+
     /// Deletes a resource, and waits until its workloads are released.
     pub async fn delete(&self, name: &str) {
         self.kubectl(&["delete", "cabloycluster", name, "--timeout=30s"])

@@ -360,6 +360,7 @@ async fn fields_restored_by_another_manager_are_removed() {
         .await;
     stage.settle("shop").await;
     stage.delete("shop").await;
+    stage.remove_kept_settings("deployment", "web").await;
     let left = stage.get("deployment", "web").await;
     assert_eq!(left["spec"], before, "{left:#}");
     // kubectl stores the copy in an annotation of its own. The test ignores that text.

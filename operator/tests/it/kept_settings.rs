@@ -3,7 +3,9 @@
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 
-use crate::harness::{SOON, Stage, agent, boot, deployment, env, manifest, owners, resource, shop};
+use crate::harness::{
+    SOON, Stage, agent, boot, deployment, env, manifest, owners, resource, shop, text,
+};
 
 /// Waits until the workload has lost its agent, and returns it with the role `cache` of its pods.
 async fn await_kept(stage: &Stage) -> (Value, Value) {
@@ -40,15 +42,7 @@ async fn a_deleted_resource_leaves_the_way_to_the_data_until_the_advised_command
     );
     stage.await_event("SettingsKept", "redis-new:6379/3").await;
 
-    let advice = web["metadata"]["annotations"]["cabloy.io/kept-settings"]
-        .as_str()
-        .unwrap();
-    let (_, command) = advice.split_once("run kubectl ").unwrap();
-    stage.kubectl(&command.split(' ').collect::<Vec<_>>()).await;
-    stage.await_event("FieldsRemoved", "Deployment web").await;
-    stage
-        .kubectl(&["annotate", "deployment/web", "cabloy.io/inject-"])
-        .await;
+    stage.remove_kept_settings("deployment", "web").await;
     assert_eq!(manifest(&stage.get("deployment", "web").await), before);
 }
 
@@ -59,7 +53,7 @@ async fn a_workload_that_is_no_longer_listed_keeps_its_settings_and_can_return()
     stage.apply(&deployment("worker")).await;
     let listing = |names: Value| resource("shop", &names, &json!({}));
     stage.apply(&listing(json!([{ "name": "web" }]))).await;
-    let injected = stage.await_agent("deployment", "web").await;
+    stage.await_agent("deployment", "web").await;
 
     stage.apply(&listing(json!([{ "name": "worker" }]))).await;
     assert_eq!(await_kept(&stage).await.1["host"], "redis-main");
@@ -73,7 +67,12 @@ async fn a_workload_that_is_no_longer_listed_keeps_its_settings_and_can_return()
         web["metadata"]["annotations"].get("cabloy.io/kept-settings"),
         None
     );
-    assert_eq!(web["spec"], injected["spec"]);
+    let files = stage.get("configmap", &boot(&web)).await;
+    let settings: Value = serde_json::from_str(&text(&files["data"]["boot.json"])).unwrap();
+    assert_eq!(
+        settings["adoption"]["clients"]["cache"]["connection"]["host"],
+        "redis-main"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -459,6 +459,16 @@ async fn an_agent_reports_a_ledger_of_a_newer_format_and_changes_nothing() {
 
 /// Waits until the resource is gone, and the workload is as its owner wrote it.
 async fn is_deleted(stage: &Stage) {
+    let released = until("the agent to go", SOON, async || {
+        let workload = stage.get("deployment", "shop-web").await;
+        crate::harness::agent(&workload)
+            .is_none()
+            .then_some(workload)
+    })
+    .await;
+    if released["metadata"]["annotations"]["cabloy.io/kept-settings"].is_string() {
+        stage.remove_kept_settings("deployment", "shop-web").await;
+    }
     until("resource and injected fields to go", SOON, async || {
         let resource = stage.get("cabloycluster", "shop").await;
         let workload = stage.get("deployment", "shop-web").await.to_string();

@@ -14,7 +14,7 @@ use std::{
 };
 
 use cabloy_crds::{
-    adoption::{Adoption, ClientState, ClientStates, ClientsReport, EarlierSettings},
+    adoption::{Adoption, ClientState, ClientStates, ClientsReport, EarlierSettings, KeptClient},
     agent_config::{BootFile, RedisClient},
     enums::Framework,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE},
@@ -60,7 +60,7 @@ impl AdoptedClients {
             _ => client,
         };
         match (self.states.get(client), self.earlier.get(client)) {
-            (Some(state), _) => *state == ClientState::Stays,
+            (Some(state), _) => state == ClientState::Stays,
             (None, Some(EarlierSettings::Own | EarlierSettings::Connection(_))) => true,
             (None, Some(EarlierSettings::OwnOver(_)) | None) => false,
         }
@@ -68,13 +68,13 @@ impl AdoptedClients {
 
     /// Returns whether no process has said yet if this client has used the connection that an edit leaves.
     pub(crate) fn awaits_report(&self, client: &str, observed: &ObservedState) -> bool {
-        let is_open = self.earlier.contains_key(client) && !self.states.contains_key(client);
+        let is_open = self.earlier.contains_key(client) && self.states.get(client).is_none();
         // Until 0.8: a pinned agent of 0.6.0 never reports.
         let has_old_agent = observed
             .reports
             .values()
             .filter_map(PollResult::status)
-            .any(|status| status.ready && status.redis_clients.is_none());
+            .any(|status| status.version == "0.6.0");
         is_open && !has_old_agent
     }
 
@@ -82,7 +82,7 @@ impl AdoptedClients {
     pub(super) fn for_boot(&self) -> Adoption {
         Adoption {
             clients: self.earlier.clone(),
-            states: ClientStates::new(),
+            states: ClientStates::default(),
         }
     }
 
@@ -223,18 +223,18 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
             continue;
         }
 
-        let state = next_state(
-            name,
-            &earlier,
-            known.get(name).copied(),
-            validated,
-            observed,
-        );
-        adopted
-            .states
-            .extend(state.map(|state| (name.to_owned(), state)));
+        let state = next_state(name, &earlier, known.get(name), validated, observed);
+        match state {
+            Some(ClientState::Follows) => _ = adopted.states.follows.insert(name.to_owned()),
+            Some(ClientState::Stays) => {
+                let place = known.stays.get(name).cloned().flatten();
+                let place = place.or_else(|| common_place(name, validated, observed));
+                adopted.states.stays.insert(name.to_owned(), place);
+            }
+            None => {}
+        }
         // Another `boot.json` would replace the pods, so a client that follows stays listed until its next edit.
-        if !is_edited || state != Some(ClientState::Follows) || known.get(name) != state.as_ref() {
+        if !is_edited || state != Some(ClientState::Follows) || known.get(name) != state {
             adopted
                 .earlier
                 .insert(name.to_owned(), earlier.with_paths(&mounted));
@@ -290,7 +290,7 @@ fn known_states(before: Option<&Boot>, observed: &ObservedState) -> ClientStates
             before.file.adoption.clone().unwrap_or_default().states
         }
         (Some(_), Some(file)) => file.operator_state.adoption.clone(),
-        _ => ClientStates::new(),
+        _ => ClientStates::default(),
     }
 }
 
@@ -343,6 +343,21 @@ fn next_state(
     } else {
         known
     }
+}
+
+/// Returns the place at which all workloads have kept a client.
+fn common_place(
+    name: &str,
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Option<KeptClient> {
+    let mut places = observed
+        .client_reports(&observed.pods)
+        .map(|report| report.kept.get(name));
+    let first = places.next()??;
+    let is_common =
+        places.all(|place| place == Some(first)) && have_all_reported(validated, observed);
+    is_common.then(|| first.clone())
 }
 
 /// Each workload has its own manifest, so each one that runs must have a say.

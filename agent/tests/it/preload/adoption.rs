@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use cabloy_crds::role_contents::VONA_ROLES;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::Redis;
@@ -106,9 +107,9 @@ impl Shop {
     }
 
     fn adopt(&self, earlier: &Value, states: &Value) {
-        let clients: Value = NAMES
-            .into_iter()
-            .map(|name| (name, earlier.clone()))
+        let clients: Value = VONA_ROLES
+            .iter()
+            .map(|name| (*name, earlier.clone()))
             .collect();
         self.pod
             .boot(|boot| boot["adoption"] = json!({"clients": clients, "states": states}));
@@ -154,7 +155,7 @@ fn a_client_stays_in_its_own_database_until_the_operator_knows_that_it_follows()
         assert_eq!(report["hasOwnSettings"], true, "{report}");
         serde_json::from_value::<cabloy_crds::adoption::ClientsReport>(report).unwrap();
 
-        shop.adopt(&json!("own"), &json!({"queue": "Follows"}));
+        shop.adopt(&json!("own"), &json!({"follows": ["queue"]}));
         let (places, report) = shop.start();
         assert_eq!(places, [place(&redis, 3), place(&redis, 0)]);
         assert_eq!(report["hasOwnSettings"], false);
@@ -208,7 +209,7 @@ fn an_address_without_a_server_is_a_placeholder_unless_it_has_had_the_data() {
     let port = free_port().unwrap();
     let own = json!({"host": "127.0.0.1", "port": port, "db": 3});
     for shop in Shop::each(&own, &json!({}), &at(&redis, 0)) {
-        shop.adopt(&json!("own"), &json!({"queue": "Stays"}));
+        shop.adopt(&json!("own"), &json!({"stays": {"queue": null}}));
         assert_eq!(shop.start().0, [place(&redis, 0), format!("{port}/3")]);
     }
 }
@@ -250,4 +251,35 @@ fn a_client_that_ignored_the_variables_of_the_last_release_stays_where_they_left
         (&report["kept"], &report["unmoved"]),
         (&json!({}), &json!(["queue"]))
     );
+}
+
+#[test]
+#[ignore = "e2e"]
+fn a_reported_place_outlasts_the_own_settings() {
+    let redis = Redis::start();
+    let known = json!({"stays": {"queue": {"client": at(&redis, 3), "isSameServer": true}}});
+    let placeholder = json!({"host": "image.invalid", "port": 6379, "db": 0});
+    for (own, db) in [(at(&redis, 0), 3), (placeholder, 0)] {
+        for shop in Shop::each(&own, &json!({}), &at(&redis, db)) {
+            shop.adopt(&json!("own"), &known);
+            let ([_, queue], report) = shop.start();
+            assert_eq!(queue, place(&redis, 3));
+            assert_eq!(report["kept"]["queue"].is_null(), db == 3);
+        }
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn neither_a_deleted_secret_nor_a_narrow_acl_takes_a_client_from_its_data() {
+    let (old, new) = (Redis::start(), Redis::start());
+    let mut earlier = at(&old, 0);
+    earlier["password"] = json!({"$file": "/deleted"});
+    let [shop, ..] = Shop::each(&at(&new, 7), &json!({"queue": {"db": 3}}), &at(&old, 0));
+    shop.adopt(&json!({"ownOver": earlier}), &json!({}));
+    assert_eq!(shop.start().0, [place(&old, 0), place(&old, 3)]);
+
+    let () = old.run(&["ACL", "SETUSER", "default", "resetkeys", "~other:*"]);
+    let [.., shop] = Shop::each(&at(&old, 0), &json!({}), &at(&new, 0));
+    assert_eq!(shop.start().0, [place(&old, 0), place(&old, 0)]);
 }

@@ -99,7 +99,7 @@ impl World {
 
     fn state(&self, client: &str) -> Option<ClientState> {
         let file = self.observed.agent_file.as_ref().unwrap();
-        file.operator_state.adoption.get(client).copied()
+        file.operator_state.adoption.get(client)
     }
 
     /// Returns the lines that the status asks for.
@@ -171,7 +171,14 @@ fn writing_the_lines_moves_nothing_and_the_next_edit_moves_everything() {
         world.start();
         world.preload_reports(&json!({}));
         world.assert_nothing_moves();
-        assert_eq!(world.state("queue"), Some(ClientState::Stays));
+        let states = &world
+            .observed
+            .agent_file
+            .as_ref()
+            .unwrap()
+            .operator_state
+            .adoption;
+        assert_eq!(json!(states)["stays"]["queue"]["client"], on_a(3));
         world.roll();
         for _ in 0..2 {
             world.preload_reports(&json!({}));

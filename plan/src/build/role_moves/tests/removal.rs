@@ -59,7 +59,7 @@ fn everything_goes_only_if_the_app_is_known_to_need_nothing() {
         world
             .kept()
             .advice
-            .contains("image: the settings of Secret db.")
+            .contains("then: the settings of Secret db.")
     );
 
     let mut generic = World::running(&json!({ "app": { "framework": "generic" } }));
