@@ -127,9 +127,11 @@ function describe(options, isSameServer) {
  * @param {any} boot
  * @param {ReturnType<typeof pendingClients>} pending
  * @param {Framework} framework
- * @returns {Map<string, any>} Their options, which replace those of the resource.
+ * @returns {{kept: Map<string, any>, compared: string[]}} Their options, which replace those of the resource, and all
+ *   clients whose data no edit moves. Those must lose their names, so that they borrow no server in a switchover.
  */
 function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
+  const compared = [];
   const differing = [];
   report.unmoved = [];
   for (const { name, stays, place, base, connection } of pending) {
@@ -145,10 +147,11 @@ function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
     /** @type {(other: any) => any} */
     const comparable = other => (ignoresDb(name) ? { ...other, db: own.db } : other);
     if (base && !stays && isSamePlace(own, comparable({ ...base, keyPrefix: own.keyPrefix }))) continue;
+    compared.push(name);
     if (base) report.unmoved.push(name);
     if (masters.some(master => isSamePlace(own, comparable(master)))) continue;
     const prefix = masters[0].keyPrefix || `${name === 'queue' ? 'bull' : name}_${boot.app}:`;
-    differing.push({ name, stays, prefix, own, given: comparable(masters[0]) });
+    differing.push({ name, stays, prefix, written, own, given: comparable(masters[0]) });
   }
 
   const unclear = differing.filter(pair => serverOf(pair.own) !== serverOf(pair.given));
@@ -165,13 +168,13 @@ function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
     // An address at which another process has found the client's data is no placeholder.
     if (relation === 'silent' && !pair.stays) continue;
     if (relation === 'same' && hasSameKeys(own, pair.given)) continue;
-    // A switchover leaves a client without a name alone.
-    kept.set(name, { ...own, cabloyClient: null });
+    // Vona gives a client with sentinels nothing of `base`, so it needs all its options.
+    kept.set(name, { ...pair.written, ...own });
     const keyPrefix = (own.keyPrefix || '') === (pair.given.keyPrefix || '') ? undefined : own.keyPrefix || '';
     report.kept[name] = describe({ ...own, keyPrefix }, relation === 'same');
     log(`warning: Redis client ${name} stays on ${serverOf(own)}/${own.db}: write that into the CabloyCluster`);
   }
-  return kept;
+  return { kept, compared };
 }
 
 module.exports = { findKept, isSameConnection, pendingClients, report, serverOf };

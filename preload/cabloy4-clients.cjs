@@ -49,7 +49,7 @@ function placeClients(boot, config, roles, locks) {
 
   /** @type {(name: string) => any[]} */
   const mastersOf = name => (name === 'redlock' ? locks : [name]).map(each => ({ ...redis.default, ...wanted[each] }));
-  const kept = findKept(boot, pendingClients(boot), {
+  const { kept, compared } = findKept(boot, pendingClients(boot), {
     given: new Map(Object.keys(roles).map(name => [name, mastersOf(name)])),
     ownOf(name, base) {
       const options = optionsOf(own, name);
@@ -59,12 +59,16 @@ function placeClients(boot, config, roles, locks) {
   if (kept.has('redlock')) locks.forEach(name => delete wanted[name]);
   else if (locks.length > 0) merge(config, { queue: { redlock: { clients: locks } } });
   for (const [name, options] of kept) wanted[name] = { ...own.clients[name], ...options };
+  for (const name of compared.includes('redlock') ? [...compared, ...locks] : compared) {
+    if (wanted[name]) wanted[name].cabloyClient = null;
+  }
 
   for (const name of boot.defaultRole ? Object.keys(redis.clients) : []) {
     if (name in roles || !takesDefault(own, name)) continue;
     wanted[name] = { ...redis.clients[name], ...onConnection(redis.clients[name], roles[boot.defaultRole]) };
     // The role may get a server of its own later, and these clients do not follow it.
-    if (wanted[name].cabloyClient) wanted[name].cabloyClient = 'default' in roles ? null : 'default';
+    const borrows = !('default' in roles) && !compared.includes(boot.defaultRole);
+    if (wanted[name].cabloyClient) wanted[name].cabloyClient = borrows ? 'default' : null;
   }
   Object.assign(redis.clients, wanted);
   report.hasOwnSettings = Object.keys(wanted).every(name =>

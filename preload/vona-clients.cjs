@@ -72,7 +72,7 @@ const variablesOf = ({ host, port, password, db }) => ({
  * @param {any} boot
  * @param {Sources} sources
  * @param {Map<string, any>} given
- * @returns {Promise<Map<string, any>>} The options of the clients that stay where they are.
+ * @returns {Promise<ReturnType<typeof findKept>>}
  */
 async function keptClients(boot, { parts, used, own, evaluate, hasMerged }, given) {
   const pending = pendingClients(boot);
@@ -136,11 +136,11 @@ function strays(boot, parts, name, given) {
 /**
  * @param {any} boot
  * @param {Sources} sources
- * @returns {Promise<any>} Configuration to merge after all other.
+ * @returns {Promise<{config: any, keepsLocks: boolean}>} The configuration to merge after all other.
  */
 async function placeClients(boot, sources) {
   const given = givenOptions(boot, sources.parts);
-  const kept = await keptClients(boot, sources, given);
+  const { kept, compared } = await keptClients(boot, sources, given);
   const followed = new Map([...given].filter(([name]) => !kept.has(name)));
   report.hasOwnSettings = !sources.hasMerged && hasOwnSettings(boot, sources, followed);
 
@@ -151,7 +151,10 @@ async function placeClients(boot, sources) {
     if (changesBase || strays(boot, sources.parts, name, given))
       clients[name] = withoutUndefined({ ...options, keyPrefix: undefined });
   }
-  return { redis: changesBase ? { base: { ...clients.default, keyPrefix: undefined }, clients } : { clients } };
+  for (const name of boot.borrowing ? compared : []) clients[name] = { ...clients[name], cabloyClient: null };
+  const hasBase = changesBase || (boot.borrowing && compared.includes('default'));
+  const redis = hasBase ? { base: { ...clients.default, keyPrefix: undefined }, clients } : { clients };
+  return { config: { redis }, keepsLocks: kept.has('redlock') };
 }
 
 module.exports = { placeClients };

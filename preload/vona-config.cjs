@@ -207,8 +207,8 @@ function install(boot, app) {
       if (merged) config = orExit(() => vonaConfig(boot));
       else if (!boot.configMerge) config = clientSettings(boot);
       // Locks that stay on their server keep their database too.
-      if (merged && placed.redis.clients.redlock) delete config.modules['a-redlock'].base.options;
-      return merge(config, placed);
+      if (merged && placed.keepsLocks) delete config.modules['a-redlock'].base.options;
+      return merge(config, placed.config);
     };
   };
   require('./vona.cjs').install(configure, app);

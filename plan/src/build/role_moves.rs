@@ -16,7 +16,7 @@ use cabloy_crds::{
     master_sets::unix_time,
     names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
     redis_edit::{Blocks, RoleConnection},
-    role_contents::SUMMER_ROLE,
+    role_contents::{RoleContents, SUMMER_ROLE},
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
 };
 
@@ -121,15 +121,6 @@ pub(super) fn plan(
         }
     }
 
-    let mut notices = std::mem::take(&mut switchovers.notices);
-    if has_agents {
-        let is_new = |role_move: &&RoleMove| !before.iter().any(|known| is_same(known, role_move));
-        notices.extend(open.iter().filter(is_new).filter_map(start_notice));
-        notices.extend(ended.iter().filter_map(|role_move| {
-            let is_needed = is_needed(validated, observed, &open, &switchovers, &role_move.from);
-            end_notice(role_move, progress(observed, role_move), is_needed)
-        }));
-    }
     let mut former = former_servers(validated, observed, &boots, &open, &ended);
     // A switchover has taken care of the keys of its roles.
     former.retain(|server| {
@@ -142,6 +133,17 @@ pub(super) fn plan(
         }
         !switchovers.has_role(&server.role, &server.to) && !validated.adopted.stays(&server.role)
     });
+
+    let mut notices = std::mem::take(&mut switchovers.notices);
+    if has_agents {
+        let is_new = |role_move: &&RoleMove| !before.iter().any(|known| is_same(known, role_move));
+        notices.extend(open.iter().filter(is_new).filter_map(start_notice));
+        notices.extend(ended.iter().filter_map(|role_move| {
+            let is_needed = is_needed(validated, observed, &open, &switchovers, &role_move.from)
+                || has_keys_left(validated, &former, &role_move.from);
+            end_notice(role_move, progress(observed, role_move), is_needed)
+        }));
+    }
     RoleMoves {
         open,
         notices,
@@ -475,6 +477,22 @@ pub fn progress<'a>(
                 progress.error.is_none(),
                 progress.moved,
             )
+        })
+}
+
+/// Returns whether keys have stayed on a server that the app may miss, and that the user has not given up.
+fn has_keys_left(
+    validated: &ValidatedCluster,
+    former: &[FormerServer],
+    from: &RedisClient,
+) -> bool {
+    former
+        .iter()
+        .filter(|server| server.from == from.server() && server.end == MoveEnd::NotWanted)
+        .filter(|server| !RoleContents::of(validated.app.framework, &server.role).may_be_lost())
+        .any(|server| {
+            let written = validated.spec.redis.roles.get(&server.role);
+            written.is_none_or(|role| role.data_move.is_none())
         })
 }
 

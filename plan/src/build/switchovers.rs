@@ -200,18 +200,25 @@ impl Planner<'_> {
         }
     }
 
-    /// Needs no switchover for clients whose data has never been on their active server.
+    /// Plans no switchover for clients whose data has never been on their active server.
     ///
-    /// One that shares its register with others stays in it, without its keys. Processes would otherwise stop borrowing
-    /// for all of them.
+    /// One whose switchover is open already stays in it, without its keys, if other clients need it. Processes would
+    /// otherwise stop borrowing for all of them.
     fn forget_unused_servers(&mut self) {
+        let stays = |name: &str| self.validated.adopted.stays(name);
         for Register { names, .. } in self.wanted_registers() {
-            let state = &mut self.next.state;
-            let has_permit = state.open.iter().any(|open| {
-                open.stage.permit().is_some() && names.iter().any(|name| open.has_client(name))
-            });
-            if !has_permit && names.iter().all(|name| self.validated.adopted.stays(name)) {
-                state.active.retain(|name, _| !names.contains(name));
+            let SwitchoverState { active, open, .. } = &mut self.next.state;
+            for name in names.iter().filter(|name| stays(name)) {
+                let is_needed = open
+                    .iter()
+                    .filter(|open| open.has_client(name))
+                    .any(|open| {
+                        open.stage.permit().is_some()
+                            || open.clients.iter().any(|client| !stays(&client.name))
+                    });
+                if !is_needed {
+                    active.remove(name);
+                }
             }
         }
     }

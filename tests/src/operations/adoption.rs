@@ -104,11 +104,15 @@ fn nothing_has_moved(app: RealApp, database: Database) -> String {
 [ -z "$keys" ] || {{ echo "database 0 has keys of the app: $keys" >&2; exit 1; }}"#
         ));
     }
-    lines.push(
+    // Vona's locks are in database 0 whatever the app's own database is, so they follow the resource from the start.
+    let locks = match app {
+        RealApp::Vona => " | grep -v 'role redlock[: ]'",
+        RealApp::Cabloy4 => "",
+    };
+    lines.push(format!(
         r#"events=$(kubectl get events)
-if echo "$events" | grep -E 'MovingJobs|JobsMoved|SwitchedOver' >&2; then exit 1; fi"#
-            .to_owned(),
-    );
+if echo "$events"{locks} | grep -E 'MovingJobs|JobsMoved|SwitchedOver' >&2; then exit 1; fi"#
+    ));
     lines.join("\n")
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use cabloy_crds::role_contents::VONA_ROLES;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::port::free_port;
-use cabloy_testkit::redis::Redis;
+use cabloy_testkit::redis::{Redis, Sentinels};
 use serde_json::{Value, json};
 
 use super::Pod;
@@ -13,7 +13,8 @@ use super::vona_app::plain;
 
 /// Prints where each client connects, and the report for the agent.
 const PRINT: &str = r"
-const places = Object.fromEntries(clients.map(({ name, host, port, db, keyPrefix }) => [name, { host, port, db, keyPrefix }]));
+const places = Object.fromEntries(clients.map(({ name, host, port, db, cabloyClient, enableReadyCheck }) =>
+  [name, { host, port, db, cabloyClient, enableReadyCheck }]));
 process.stdout.write(JSON.stringify({ places, report: require('../boot/adoption.cjs').report }), () => process.exit(0));
 ";
 
@@ -115,16 +116,20 @@ impl Shop {
             .boot(|boot| boot["adoption"] = json!({"clients": clients, "states": states}));
     }
 
-    /// Returns the places of `cache` and `queue` as `<port>/<db>`, and the report.
-    fn start(&self) -> ([String; 2], Value) {
+    /// Returns all that the app prints.
+    fn run(&self) -> Value {
         let (node, script) = if self.is_vona {
             ("node24", "places.mjs")
         } else {
             ("node12", "places.js")
         };
         let ended = self.pod.node(node, &[script]);
-        let seen: Value =
-            serde_json::from_str(&ended.stdout).unwrap_or_else(|_| panic!("{ended:?}"));
+        serde_json::from_str(&ended.stdout).unwrap_or_else(|_| panic!("{ended:?}"))
+    }
+
+    /// Returns the places of `cache` and `queue` as `<port>/<db>`, and the report.
+    fn start(&self) -> ([String; 2], Value) {
+        let seen = self.run();
         let place = |name| {
             format!(
                 "{}/{}",
@@ -282,4 +287,40 @@ fn neither_a_deleted_secret_nor_a_narrow_acl_takes_a_client_from_its_data() {
     let () = old.run(&["ACL", "SETUSER", "default", "resetkeys", "~other:*"]);
     let [.., shop] = Shop::each(&at(&old, 0), &json!({}), &at(&new, 0));
     assert_eq!(shop.start().0, [place(&old, 0), place(&old, 0)]);
+}
+
+#[test]
+#[ignore = "e2e"]
+fn a_client_that_is_in_its_place_already_borrows_no_server() {
+    let redis = Redis::start();
+    for shop in Shop::each(&at(&redis, 3), &json!({}), &at(&redis, 3)) {
+        let file = shop.pod.path("leader.json");
+        let clients = json!({"cache": {}, "default": {}});
+        shop.pod.boot(|boot| {
+            boot["borrowing"] = json!({"leaderFile": file, "secrets": {}, "clients": clients})
+        });
+        shop.pod.write(
+            "leader.json",
+            &json!({"floor": {"adoption": {"follows": ["default"]}}}),
+        );
+        let places = shop.run()["places"].take();
+        assert_eq!(places["cache"]["cabloyClient"], Value::Null);
+        assert_eq!(places["default"]["cabloyClient"], "default");
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn a_client_that_stays_behind_sentinels_keeps_its_other_options() {
+    let (old, new) = (Redis::start(), Redis::start());
+    let sentinels = Sentinels::start(&old);
+    let [shop, ..] = Shop::each(&at(&old, 3), &json!({}), &at(&new, 0));
+    let config = json!({"redis": {"base": sentinels.client()}});
+    shop.pod.text(
+        "app/config/config.prod.ts",
+        &format!("export default async () => ({config});"),
+    );
+    let seen = shop.run();
+    assert_eq!(seen["report"]["kept"]["queue"]["client"]["db"], 3);
+    assert_eq!(seen["places"]["queue"]["enableReadyCheck"], false);
 }

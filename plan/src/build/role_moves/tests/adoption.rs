@@ -317,3 +317,13 @@ fn neither_lost_files_nor_the_lack_of_agents_return_an_app_to_its_own_settings()
     world.edit_field("/redis/host", json!("b"));
     assert_eq!(world.compared(), json!({}));
 }
+
+#[test]
+fn only_a_client_that_has_followed_switches_with_the_lines() {
+    let app = json!({ "framework": "vona", "configMerge": true });
+    let spec = json!({ "app": app, "redis": { "host": "a" } });
+    let mut world = World::serving(&spec, &kept(&VONA, &on_a(3)));
+    world.edit_field("/redis/db", json!(3));
+    world.reconcile();
+    assert_eq!(world.open().roles(), ["redlock"]);
+}

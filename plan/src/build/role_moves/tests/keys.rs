@@ -155,3 +155,19 @@ fn the_test_of_an_edit_asks_for_the_keys_and_jobs_that_come_to_another_database(
         assert!(incoming.iter().all(|keys| keys.from.server() == "a:6379/0"));
     }
 }
+
+#[test]
+fn the_old_server_is_called_needless_only_if_no_wanted_keys_stay_there() {
+    for (default, is_needless) in [(json!({}), false), (json!({ "move": "None" }), true)] {
+        let roles = json!({ "auth": { "keyPrefix": "sess:" }, "default": default });
+        let mut world = app("generic", &roles);
+        world.edit_field("/redis/host", json!("b"));
+        world.roll();
+        for _ in 0..3 {
+            world.reconcile();
+            world.report();
+        }
+        let note = &world.notices.last().unwrap().note;
+        assert_eq!(note.contains("does not need"), is_needless, "{note}");
+    }
+}
