@@ -334,7 +334,11 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
         let mut lines = Vec::new();
         // If the only master loses its data or cannot hand its records over, runs may repeat, and `StateLost` says so
         // for an hour: see docs/operate/backup.md, and rule M9 of the protocol.
-        let loses_records = matches!(old_server, OldServer::Emptied | OldServer::ReadOnly);
+        // A restart can outlast the lease.
+        let loses_records = matches!(
+            old_server,
+            OldServer::Emptied | OldServer::ReadOnly | OldServer::Restarting
+        );
         if loses_records && self.placement.masters == ["default"] {
             lines.push(self.right_edit("redlock"));
             lines.extend(AWAIT_END.map(str::to_owned));
