@@ -104,6 +104,10 @@ impl Boot {
     fn read(map: &ConfigMap) -> Option<Self> {
         let mut file = boot_connections::boot_file(map)?;
         let fields = InjectedFields::read(map);
+        // Unlike the labels of the `ConfigMap`, its data cannot be edited.
+        let is_left_over = fields
+            .as_ref()
+            .is_some_and(|fields| fields.0["metadata"]["labels"][CLUSTER_LABEL].is_null());
         let paths = fields
             .map(|fields| named_paths(&fields.0))
             .unwrap_or_default();
@@ -117,7 +121,7 @@ impl Boot {
         Some(Self {
             file,
             connections: boot_connections::connections(map),
-            is_left_over: !map.labels().contains_key(CLUSTER_LABEL),
+            is_left_over,
         })
     }
 

@@ -313,9 +313,12 @@ fn a_client_that_is_in_its_place_already_borrows_no_server() {
 #[ignore = "e2e"]
 fn a_client_that_stays_behind_sentinels_keeps_its_other_options() {
     let (old, new) = (Redis::start(), Redis::start());
+    let replica = Redis::start();
+    replica.replicate(&old);
     let sentinels = Sentinels::start(&old);
     let [shop, ..] = Shop::each(&at(&old, 3), &json!({}), &at(&new, 0));
-    let config = json!({"redis": {"base": sentinels.client()}});
+    let mut config = json!({"redis": {"base": sentinels.client()}});
+    config["redis"]["base"]["db"] = json!(3);
     shop.pod.text(
         "app/config/config.prod.ts",
         &format!("export default async () => ({config});"),
