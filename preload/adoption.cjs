@@ -7,7 +7,7 @@
 
 const { StartupError, resolveFileRefs } = require('./boot-files.cjs');
 const { log } = require('./hooks.cjs');
-const { completeAddress, ownOptions, toRedisOptions } = require('./redis-options.cjs');
+const { CLIENT, completeAddress, toRedisOptions } = require('./redis-options.cjs');
 
 /**
  * @typedef {object} Report What the agent learns of this process.
@@ -26,6 +26,18 @@ const report = {};
  *   depend on the default connection get `base`.
  * @property {(name: string) => boolean} [ignoresDb] Whether a client selects its database in each script.
  */
+
+/**
+ * @param {any} written
+ * @returns {any} Each option that determines the server, so that no merge can add another.
+ */
+function ownOptions(written) {
+  /** @type {any} */
+  const options = { ...CLIENT, keyPrefix: written.keyPrefix || '' };
+  for (const key of Object.keys(CLIENT)) if (written[key] !== undefined) options[key] = written[key];
+  const [{ host, port }] = options.nodes || [options];
+  return { ...options, host: host || 'localhost', port: Number(port || 6379), db: Number(options.db) || 0 };
+}
 
 /** @type {(options: any) => string} */
 function serverOf({ host, port, path, sentinels, name }) {
@@ -177,4 +189,4 @@ function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
   return { kept, compared };
 }
 
-module.exports = { findKept, isSameConnection, pendingClients, report, serverOf };
+module.exports = { findKept, isSameConnection, ownOptions, pendingClients, report, serverOf };

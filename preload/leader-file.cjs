@@ -28,6 +28,9 @@ const { log } = require('./hooks.cjs');
  * @property {{from: object, data: {jobs?: {prefix: string}}, unused?: boolean}[]} moves
  */
 
+/** Field of the file with what the operator remembers. */
+const OPERATOR_STATE = 'floor';
+
 /** @type {Contents} Without the file, each client uses the server of its pod. */
 const NOTHING = { active: {}, open: [], adoption: {}, moves: [] };
 
@@ -66,9 +69,13 @@ class LeaderFile {
     const { ino, mtimeMs, size } = fs.statSync(this.path);
     const version = `${ino} ${mtimeMs} ${size}`;
     if (version !== this.version) {
-      const { switchovers = {}, moves = [], floor = {} } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
+      const {
+        switchovers = {},
+        moves = [],
+        [OPERATOR_STATE]: state = {},
+      } = JSON.parse(fs.readFileSync(this.path, 'utf8'));
       const { active = {}, open = [] } = switchovers;
-      this.contents = { active, open, adoption: floor.adoption || {}, moves };
+      this.contents = { active, open, adoption: state.adoption || {}, moves };
       this.version = version;
     }
     return this.contents;

@@ -135,12 +135,4 @@ function toRedisOptions(spec, extra) {
   return client;
 }
 
-/** Returns the options of a client with each one that determines the server, so that no merge can add another. */
-function ownOptions(written) {
-  const options = Object.assign({}, CLIENT, { keyPrefix: written.keyPrefix || '' });
-  for (const key of Object.keys(CLIENT)) if (written[key] !== undefined) options[key] = written[key];
-  const [address] = options.nodes || [options];
-  return Object.assign(options, { host: address.host || 'localhost', port: Number(address.port || DEFAULT_PORT), db: Number(options.db) || 0 });
-}
-
-module.exports = { DEMOTED, FAIL_FAST, completeAddress, ownOptions, readRoles, toRedisOptions };
+module.exports = { CLIENT, DEMOTED, FAIL_FAST, completeAddress, readRoles, toRedisOptions };

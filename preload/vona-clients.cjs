@@ -4,8 +4,8 @@
 // resource's server here, unless its data is elsewhere (adoption.cjs).
 'use strict';
 
-const { findKept, isSameConnection, pendingClients, report, serverOf } = require('./adoption.cjs');
-const { ownOptions, readRoles, toRedisOptions } = require('./redis-options.cjs');
+const { findKept, isSameConnection, ownOptions, pendingClients, report, serverOf } = require('./adoption.cjs');
+const { readRoles, toRedisOptions } = require('./redis-options.cjs');
 
 /** Clients that a single connection configures. */
 const ROLES = ['broadcast', 'cache', 'default', 'io', 'limiter', 'model', 'queue', 'redlock', 'summer', 'worker'];

@@ -8,6 +8,7 @@
 //! 3. [`test_edit`] keeps the old Redis settings until agents have tested the new ones.
 //! 4. [`build`] renders `ConfigMaps` and injected fields.
 
+mod adopted_clients;
 mod boot_connections;
 mod build;
 mod error;

@@ -51,7 +51,7 @@ pub use role_data::RoleData;
 pub use roles::ResolvedRole;
 
 use self::config_merge::resolve;
-use crate::build::adoption::AdoptedClients;
+use crate::adopted_clients::AdoptedClients;
 use crate::error::ValidationError;
 use crate::workload::WorkloadRef;
 

@@ -14,7 +14,7 @@ use std::{
 };
 
 use cabloy_crds::{
-    adoption::{Adoption, ClientState, ClientStates, ClientsReport, EarlierSettings, KeptClient},
+    adoption::{ClientState, ClientStates, ClientsReport, EarlierSettings, KeptClient},
     agent_config::{BootFile, RedisClient},
     enums::Framework,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE},
@@ -31,66 +31,16 @@ use kube_core::ResourceExt as _;
 pub use self::advice::adoption_advice;
 use super::boot_config_map::{boot_file, has_preload};
 use crate::{
+    adopted_clients::AdoptedClients,
     boot_connections,
     injected_fields::InjectedFields,
-    observed::{ObservedState, PollResult},
+    observed::ObservedState,
     validate::{ResolvedRole, ValidatedCluster, Workload},
     workload::LiveWorkload,
 };
 
 /// Time in which one install creates all its objects.
 const INSTALL_TIME: SignedDuration = SignedDuration::from_mins(1);
-
-/// Clients that the resource takes over.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AdoptedClients {
-    /// Earlier settings of each one, with the paths of new pods.
-    earlier: BTreeMap<String, EarlierSettings>,
-    /// States for the next `leader.json`.
-    pub states: ClientStates,
-    /// Role whose server `CabloyJS` 4 gives to all clients without a role. Switchovers call those `default`.
-    default_role: Option<String>,
-}
-
-impl AdoptedClients {
-    /// Returns whether the data of a client may be elsewhere than the resource has said, so that none must move.
-    pub(crate) fn stays(&self, client: &str) -> bool {
-        let client = match &self.default_role {
-            Some(role) if client == DEFAULT_CONNECTION => role,
-            _ => client,
-        };
-        match (self.states.get(client), self.earlier.get(client)) {
-            (Some(state), _) => state == ClientState::Stays,
-            (None, Some(EarlierSettings::Own | EarlierSettings::Connection(_))) => true,
-            (None, Some(EarlierSettings::OwnOver(_)) | None) => false,
-        }
-    }
-
-    /// Returns whether no process has said yet if this client has used the connection that an edit leaves.
-    pub(crate) fn awaits_report(&self, client: &str, observed: &ObservedState) -> bool {
-        let is_open = self.earlier.contains_key(client) && self.states.get(client).is_none();
-        // Until 0.8: a pinned agent of 0.6.0 never reports.
-        let has_old_agent = observed
-            .reports
-            .values()
-            .filter_map(PollResult::status)
-            .any(|status| status.version == "0.6.0");
-        is_open && !has_old_agent
-    }
-
-    /// Returns the part of `boot.json`.
-    pub(super) fn for_boot(&self) -> Adoption {
-        Adoption {
-            clients: self.earlier.clone(),
-            states: ClientStates::default(),
-        }
-    }
-
-    /// Returns the earlier connections, whose Secrets the pods need.
-    pub(super) fn connections(&self) -> impl Iterator<Item = &RedisClient> {
-        self.earlier.values().filter_map(EarlierSettings::client)
-    }
-}
 
 /// Settings of a boot `ConfigMap`. Their files have the paths that name their Secrets.
 struct Boot {

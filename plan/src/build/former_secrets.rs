@@ -14,8 +14,8 @@ use cabloy_crds::{
 
 use serde_json::{Value, json};
 
-use super::{RoleMoves, adoption::AdoptedClients, secret_names::SecretNames};
-use crate::injected_fields::InjectedFields;
+use super::{RoleMoves, secret_names::SecretNames};
+use crate::{adopted_clients::AdoptedClients, injected_fields::InjectedFields};
 
 /// Returns the files that pods need for these moves, switchovers and adoptions, and for the former masters in `file`.
 /// Each is `<secret>/<key>`.

@@ -59,7 +59,7 @@ impl Release<'_> {
             match self.try_once().await {
                 // Kubernetes writes the status of a workload during a rollout.
                 Err(kube::Error::Api(status)) if status.is_conflict() => {
-                    tracing::debug!(workload = %self.reference, "retries the removal after a conflict");
+                    tracing::debug!(workload = %self.reference, "retries after a conflict");
                 }
                 removed => return removed.map_err(failed),
             }
@@ -110,7 +110,7 @@ impl Release<'_> {
         );
         let removed = match removal.map_err(kube::Error::SerdeError)? {
             Removal::AwaitsSwitchover => {
-                tracing::debug!(workload = %reference, "waits with the removal: a switchover may commit");
+                tracing::debug!(workload = %reference, "waits: a switchover may commit");
                 return Ok(Removed::NotYet);
             }
             Removal::Everything => {

@@ -159,7 +159,7 @@ fn the_test_of_an_edit_asks_for_the_keys_and_jobs_that_come_to_another_database(
 #[test]
 fn the_old_server_is_called_needless_only_if_no_wanted_keys_stay_there() {
     for (default, is_needless) in [(json!({}), false), (json!({ "move": "None" }), true)] {
-        let roles = json!({ "auth": { "keyPrefix": "sess:" }, "default": default });
+        let roles = json!({ "auth": { "keyPrefix": "sess:" }, "default": default, "redlock": { "host": "c" } });
         let mut world = app("generic", &roles);
         world.edit_field("/redis/host", json!("b"));
         world.roll();
