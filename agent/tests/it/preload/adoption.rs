@@ -297,7 +297,7 @@ fn a_client_that_is_in_its_place_already_borrows_no_server() {
         let file = shop.pod.path("leader.json");
         let clients = json!({"cache": {}, "default": {}});
         shop.pod.boot(|boot| {
-            boot["borrowing"] = json!({"leaderFile": file, "secrets": {}, "clients": clients})
+            boot["borrowing"] = json!({"leaderFile": file, "secrets": {}, "clients": clients});
         });
         shop.pod.write(
             "leader.json",
