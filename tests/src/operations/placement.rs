@@ -113,10 +113,8 @@ impl Placement {
             std::mem::take(&mut self.has_lost_data) || old_server == OldServer::Emptied;
         let may_delete_outdated = !has_lost_data && self.left.contains(&to);
         self.left.retain(|left| *left != to);
-        // A server that takes no writes cannot be marked as left.
-        if old_server != OldServer::ReadOnly {
-            self.left.push(from);
-        }
+        // A read-only server takes writes again after the rollout, so the end of the copy may still mark it as left.
+        self.left.push(from);
         self.moves += 1;
         RedisMove {
             number: self.moves,
@@ -210,7 +208,7 @@ mod tests {
             back.may_delete_outdated
         };
         assert!(may_delete(OldServer::Healthy, OldServer::Restarting));
-        assert!(!may_delete(OldServer::ReadOnly, OldServer::Restarting));
+        assert!(may_delete(OldServer::ReadOnly, OldServer::Restarting));
         assert!(!may_delete(OldServer::Healthy, OldServer::Emptied));
         assert!(may_delete(OldServer::Healthy, OldServer::ReadOnly));
     }
