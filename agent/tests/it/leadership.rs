@@ -70,10 +70,15 @@ async fn each_tick_is_called_once_by_one_of_three() {
         .collect();
     tokens.sort_unstable();
     assert!(tokens.is_sorted_by_key(|(_, token)| *token), "{tokens:?}");
-    assert_eq!(
-        tokens.last().map(|(_, token)| *token),
-        status.election.as_ref().unwrap().token
-    );
+    // That can also happen after the last of these calls.
+    wait::until("a call with the token of the status", SOON, async || {
+        let shown = leader.status().await.election.unwrap().token;
+        let sent = stage.calls().last().unwrap().token;
+        (sent == shown)
+            .then_some(())
+            .ok_or(format!("{sent:?} and {shown:?}"))
+    })
+    .await;
     assert_eq!(leader.metric("cabloy_agent_leader").await, "1");
     assert!(
         leader
