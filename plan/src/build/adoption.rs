@@ -233,7 +233,11 @@ fn working_boot(validated: &ValidatedCluster, observed: &ObservedState) -> Optio
         .iter()
         .filter(|(name, map)| used.contains_key(name.as_str()) || is_of_this_resource(map))
         .filter_map(|(name, map)| Some((name, map, Boot::read(map)?)))
-        .max_by_key(|(name, map, _)| (used.get(name.as_str()), &map.metadata.creation_timestamp))
+        .max_by_key(|(name, map, boot)| {
+            // Times have whole seconds, and one reconcile writes kept settings after all others.
+            let created = (&map.metadata.creation_timestamp, boot.is_left_over);
+            (used.get(name.as_str()), created)
+        })
         .map(|(_, _, boot)| boot)
 }
 
