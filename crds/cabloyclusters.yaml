@@ -1121,6 +1121,94 @@ spec:
                       rule: self.all(r, r.size() <= 30 && r.matches('^[a-zA-Z]([-a-zA-Z0-9]*[a-zA-Z0-9])?$'))
                     - message: names of roles must differ in more than upper and lower case, because they become names of ConfigMaps
                       rule: self.all(a, self.exists_one(b, a.lowerAscii() == b.lowerAscii()))
+                  secretRef:
+                    description: |-
+                      Secret with several parts of the default server. Short form of `connections: {default: {secretRef: ...}}`.
+                      Default: none.
+                    nullable: true
+                    properties:
+                      keys:
+                        description: |-
+                          Key of each part in the Secret. Default: the keys `host`, `port` and `password`, or only `password` beside `host`
+                          or `sentinel`.
+                        nullable: true
+                        properties:
+                          ca:
+                            description: 'Key of the server''s certificate authority, in PEM. Default: the public authorities.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          cert:
+                            description: 'Key of the app''s certificate, in PEM. Default: no certificate.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          host:
+                            description: 'Key of the host name or IP address. Default: the host is not in the Secret.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          key:
+                            description: 'Key of the private key for that certificate, in PEM. Default: no certificate.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          password:
+                            description: 'Key of the server''s password. Default: the Secret has no password.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          port:
+                            description: 'Key of the TCP port. Default: the connection''s `port`, or 6379.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          url:
+                            description: |-
+                              Key of a URL, such as `rediss://user:password@host:6379`. Replaces `host`, `port`, `username` and `password`, and
+                              turns on TLS if it begins with `rediss`. Default: the Secret has no URL.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                          username:
+                            description: 'Key of the ACL user. Default: the connection''s `username`, or the default user of the server.'
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'must be a key of the Secret: letters, digits, ''-'', ''_'' and ''.'''
+                              rule: self.matches('^[-._a-zA-Z0-9]+$')
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'cert and key go together: a certificate of the app needs its private key'
+                          rule: has(self.cert) == has(self.key)
+                        - message: 'port goes with host: write both in keys, or port beside secretRef'
+                          rule: '!has(self.port) || has(self.host)'
+                        - message: 'url has the host already: remove host'
+                          rule: '!has(self.url) || !has(self.host)'
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'must be the name of a Secret: lower-case letters, digits, ''-'' and ''.'''
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    required:
+                    - name
+                    type: object
                   tls:
                     description: 'TLS settings of `host`. Default: no TLS.'
                     nullable: true
@@ -1180,20 +1268,30 @@ spec:
                       rule: self.matches('^[!-~]+$')
                 type: object
                 x-kubernetes-validations:
-                - message: 'write host or connections: host is the short form of connections.default'
-                  rule: 'has(self.host) ? !has(self.connections) || !(''default'' in self.connections) : has(self.connections)'
+                - message: 'write host or connections: host and secretRef are the short form of connections.default'
+                  rule: 'has(self.host) || has(self.secretRef) ? !has(self.connections) || !(''default'' in self.connections) : has(self.connections)'
                 - message: 'port, db, username, passwordSecretRef and tls go with host: write them at their connection'
-                  rule: '!(has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || has(self.tls)) || has(self.host)'
+                  rule: '!(has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || has(self.tls)) || has(self.host) || has(self.secretRef)'
+                - message: write one of host, secretRef.keys.host and secretRef.keys.url
+                  rule: '!has(self.secretRef) || !has(self.secretRef.keys) || has(self.host) != (has(self.secretRef.keys.host) || has(self.secretRef.keys.url))'
                 - message: 'username needs passwordSecretRef: add it, or remove username'
-                  rule: '!has(self.username) || has(self.passwordSecretRef)'
+                  rule: '!has(self.username) || has(self.passwordSecretRef) || (has(self.secretRef) && (!has(self.secretRef.keys) || has(self.secretRef.keys.password) || has(self.secretRef.keys.url)))'
+                - message: 'secretRef has the password already: remove passwordSecretRef, or write secretRef.keys without password'
+                  rule: '!has(self.secretRef) || !has(self.passwordSecretRef) || (has(self.secretRef.keys) && !has(self.secretRef.keys.password))'
+                - message: 'certificates in secretRef.keys need TLS: add tls: {}'
+                  rule: '!has(self.secretRef) || !has(self.secretRef.keys) || has(self.tls) || !(has(self.secretRef.keys.ca) || has(self.secretRef.keys.cert))'
+                - message: 'write each certificate once: in secretRef.keys or in tls'
+                  rule: '!has(self.secretRef) || !has(self.secretRef.keys) || !has(self.tls) || !((has(self.secretRef.keys.ca) && has(self.tls.caSecretRef)) || (has(self.secretRef.keys.cert) && has(self.tls.certSecretRef)))'
+                - message: 'write port and username once: in secretRef.keys or beside it'
+                  rule: '!has(self.secretRef) || !has(self.secretRef.keys) || !((has(self.secretRef.keys.port) && has(self.port)) || (has(self.secretRef.keys.username) && has(self.username)))'
                 - message: 'roles.<role>.connection must be a name of connections: correct it, or add the connection'
-                  rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].connection) || (has(self.connections) && self.roles[r].connection in self.connections) || (has(self.host) && self.roles[r].connection == ''default''))'
+                  rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].connection) || (has(self.connections) && self.roles[r].connection in self.connections) || ((has(self.host) || has(self.secretRef)) && self.roles[r].connection == ''default''))'
                 - message: 'roles.redlock.connections must be names of connections: correct them, or add the connections'
-                  rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].connections) || self.roles[r].connections.all(c, (has(self.connections) && c in self.connections) || (has(self.host) && c == ''default'')))'
+                  rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].connections) || self.roles[r].connections.all(c, (has(self.connections) && c in self.connections) || ((has(self.host) || has(self.secretRef)) && c == ''default'')))'
                 - message: 'only roles.redlock takes connections, the list of its independent masters: write connection for any other role'
                   rule: '!has(self.roles) || self.roles.all(r, r == ''redlock'' || !has(self.roles[r].connections))'
                 - message: 'a role without connection, connections or host uses connections.default, and there is none: add it, or write roles.<role>.connection'
-                  rule: '!has(self.roles) || has(self.host) || (has(self.connections) && ''default'' in self.connections) || self.roles.all(r, has(self.roles[r].connection) || has(self.roles[r].connections) || has(self.roles[r].host))'
+                  rule: '!has(self.roles) || has(self.host) || has(self.secretRef) || (has(self.connections) && ''default'' in self.connections) || self.roles.all(r, has(self.roles[r].connection) || has(self.roles[r].connections) || has(self.roles[r].host))'
                 - message: 'keyPrefix cannot be used on the roles queue, redlock, broadcast and limiter, whose keys CabloyJS names itself: remove it'
                   rule: '!has(self.roles) || self.roles.all(r, !has(self.roles[r].keyPrefix) || !(r in [''queue'', ''redlock'', ''broadcast'', ''limiter'']))'
                 - message: 'move: Copy is not for the roles queue, redlock, broadcast and limiter: remove it; the first two move their data by themselves'
@@ -2055,13 +2153,13 @@ spec:
             - message: 'schedules and startups are run by the agent: set agent.enabled to true, or remove them'
               rule: '!has(self.agent) || !has(self.agent.enabled) || self.agent.enabled || ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0))'
             - message: 'schedules and startups need a leader, and the leader is elected on role redlock: add redis.roles.redlock, or a connection named default'
-              rule: ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0)) || has(self.redis.host) || (has(self.redis.connections) && 'default' in self.redis.connections) || (has(self.redis.roles) && 'redlock' in self.redis.roles)
+              rule: ((!has(self.schedules) || size(self.schedules) == 0) && (!has(self.startups) || size(self.startups) == 0)) || has(self.redis.host) || has(self.redis.secretRef) || (has(self.redis.connections) && 'default' in self.redis.connections) || (has(self.redis.roles) && 'redlock' in self.redis.roles)
             - message: 'nativeSchedules: Guard is for the schedules of CabloyJS, and framework generic has none: remove it, or write Ignore'
               rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''generic'''
             - message: 'nativeSchedules: Guard is the agents'' work: set agent.enabled to true, or write Ignore'
               rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || !has(self.agent) || !has(self.agent.enabled) || self.agent.enabled'
             - message: 'nativeSchedules: Guard needs the roles cache, queue and redlock: add them to redis.roles, or a connection named default'
-              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || has(self.redis.host) || (has(self.redis.connections) && ''default'' in self.redis.connections) || (has(self.redis.roles) && [''cache'', ''queue'', ''redlock''].all(r, r in self.redis.roles))'
+              rule: '!has(self.nativeSchedules) || self.nativeSchedules != ''Guard'' || (has(self.app.generation) ? (self.app.generation == ''v4'' ? ''cabloy4'' : self.app.generation) : self.app.framework) != ''cabloy4'' || has(self.redis.host) || has(self.redis.secretRef) || (has(self.redis.connections) && ''default'' in self.redis.connections) || (has(self.redis.roles) && [''cache'', ''queue'', ''redlock''].all(r, r in self.redis.roles))'
             - message: 'nativeScheduleHistory is the guard''s work: set nativeSchedules to Guard, or remove it'
               rule: '!has(self.nativeScheduleHistory) || !has(self.nativeSchedules) || self.nativeSchedules == ''Guard'''
             - message: 'the targets bean, queue and broadcast are those of CabloyJS, and framework generic has none: write target.http, target.command, or another framework'

@@ -39,6 +39,8 @@ pub struct Server {
     pub username: Option<String>,
     /// Password of that user.
     pub password: Option<SecretString>,
+    /// Whether its Secret has white space around it.
+    pub is_password_trimmed: bool,
     /// Password of the sentinels.
     pub sentinel_password: Option<SecretString>,
     /// TLS settings, also for the sentinels. `None` means no TLS.

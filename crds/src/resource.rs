@@ -121,6 +121,7 @@ pub use crate::model::enums::{
     validation = Rule::new(
         "((!has(self.schedules) || size(self.schedules) == 0) && \
          (!has(self.startups) || size(self.startups) == 0)) || has(self.redis.host) || \
+         has(self.redis.secretRef) || \
          (has(self.redis.connections) && 'default' in self.redis.connections) || \
          (has(self.redis.roles) && 'redlock' in self.redis.roles)"
     )
@@ -145,7 +146,7 @@ pub use crate::model::enums::{
     ),
     validation = Rule::new(
         "!has(self.nativeSchedules) || self.nativeSchedules != 'Guard' || \
-         self.app.framework != 'cabloy4' || has(self.redis.host) || \
+         self.app.framework != 'cabloy4' || has(self.redis.host) || has(self.redis.secretRef) || \
          (has(self.redis.connections) && 'default' in self.redis.connections) || \
          (has(self.redis.roles) && ['cache', 'queue', 'redlock'].all(r, r in self.redis.roles))"
     )

@@ -202,7 +202,7 @@ async fn run_steps(
         built = block_in_place(|| cabloy_plan::build(&validated, &observed, settings));
     }
     let prepared = match built {
-        Err(BuildError::TooLarge(error)) => return refuse(&[error], &observed).await,
+        Err(BuildError::Refused(error)) => return refuse(&[error], &observed).await,
         built => built?,
     };
 

@@ -47,6 +47,13 @@ pub(crate) fn boot_file(boot: &ConfigMap) -> Option<BootFile> {
     file(boot, BOOT_FILE)
 }
 
+/// Returns the file of a role. The name of a `ConfigMap` has lost its upper-case letters, so they do not count.
+pub(crate) fn role_file(boot: &ConfigMap, role: &str) -> Option<RoleFile> {
+    let mut roles = boot_file(boot)?.roles.into_iter();
+    let listed = roles.find(|listed| listed.eq_ignore_ascii_case(role))?;
+    file(boot, &format!("{listed}.json"))
+}
+
 fn file<T: DeserializeOwned>(boot: &ConfigMap, name: &str) -> Option<T> {
     format::read(boot.data.as_ref()?.get(name)?).ok()
 }

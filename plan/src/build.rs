@@ -50,14 +50,14 @@ pub(crate) use boot_config_map::{has_preload, wanted_clients};
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::FLAT_KEYS;
-pub(crate) use role_moves::incoming_keys;
-pub use role_moves::{RoleMoves, pods_on_old_server, progress};
+pub use role_moves::{RoleMoves, pods_on_old_server, progress, unfollowed_roles};
+pub(crate) use role_moves::{incoming_keys, key_searches};
 pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};
 pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
 
 use cabloy_crds::object_names::{
-    CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, role_config_map, signing_secret,
+    BOOT_CONFIG_MAP, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, signing_secret,
 };
 
 use self::secret_names::SecretNames;
@@ -67,7 +67,7 @@ use crate::{
     limits::MAX_FILES,
     observed::ObservedState,
     request_receipts::settle_requests,
-    validate::{ClusterRef, Requests, ResolvedRole, ValidatedCluster, Watched, size},
+    validate::{ClusterRef, Requests, ValidatedCluster, Watched, size},
     workload::{LiveWorkload, WorkloadRef},
 };
 
@@ -107,9 +107,9 @@ pub enum BuildError {
     /// A file cannot be written as JSON.
     #[error("a file cannot be written as JSON: {0}")]
     Render(#[from] serde_json::Error),
-    /// The agents' files do not fit into a `ConfigMap`.
+    /// The agents' files do not fit into a `ConfigMap`, or a workload needs a key that would go.
     #[error(transparent)]
-    TooLarge(ValidationError),
+    Refused(ValidationError),
 }
 
 impl BuildError {
@@ -118,7 +118,7 @@ impl BuildError {
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Render(_) => "Render",
-            Self::TooLarge(error) => error.kind().as_str(),
+            Self::Refused(error) => error.kind().as_str(),
         }
     }
 }
@@ -148,9 +148,11 @@ pub struct Prepared {
     pub unmounted: Vec<String>,
     /// Names of the operator's `ConfigMaps` that are not used any more.
     ///
-    /// A revision that the watch has not received yet may use a boot `ConfigMap`. So the operator checks
-    /// again before it deletes one.
+    /// A revision that the watch has not received yet may use a boot `ConfigMap`, and any workload that of a removed
+    /// role. So the operator checks again before it deletes one.
     pub unneeded: Vec<String>,
+    /// Warnings about the `ConfigMaps`.
+    pub warnings: Vec<String>,
     /// Workloads that the resource lists.
     pub workloads: Vec<(WorkloadRef, WorkloadPlan)>,
     /// Workloads that the resource no longer lists, or whose owner forbids the injected fields.
@@ -186,7 +188,7 @@ impl Prepared {
 /// Renders all objects to write.
 ///
 /// # Errors
-/// The agents' files are too large, or a file cannot be written as JSON.
+/// The agents' files are too large, a workload would lose a key, or a file cannot be written as JSON.
 pub fn build(
     validated: &ValidatedCluster,
     observed: &ObservedState,
@@ -194,15 +196,6 @@ pub fn build(
 ) -> Result<Prepared, BuildError> {
     let validated = &*adoption::with_adopted_clients(validated, observed);
     let identity = &validated.identity;
-    let mut config_maps = role_config_maps(identity, &validated.roles)?;
-    let role_files: Vec<_> = validated
-        .roles
-        .iter()
-        .map(|role| Ok((role.name.as_str(), to_text(&role.file)?)))
-        .collect::<serde_json::Result<_>>()?;
-    let implied = role_config_maps(identity, &validated.implied_roles)?;
-    let unmounted = implied.iter().map(ResourceExt::name_any).collect();
-    config_maps.extend(implied);
     let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
     let boot = boot_config_map::boot(validated, fixed_prefixes.as_ref())?;
     let switchovers = switchovers::plan(validated, &boot.clients, observed);
@@ -216,36 +209,9 @@ pub fn build(
     };
     let former_files =
         former_secrets::needed_files(&moves, &validated.adopted, file.as_ref(), &names);
-    let mut agent_files_hash = None;
-    let mut leader_file_hash = None;
-    if let Some(file) = file {
-        let (file, leader_file) = texts(file)?;
-        let total = file.len() + leader_file.len();
-        if total > MAX_FILES {
-            let (field, message) = size::largest_part(validated, total);
-            return Err(BuildError::TooLarge(ValidationError::invalid(
-                field, message,
-            )));
-        }
-        // Agents compute the same hash of the files that they have loaded.
-        let mut parts = vec![file.as_bytes()];
-        parts.extend(
-            role_files
-                .iter()
-                .flat_map(|(role, text)| [role.as_bytes(), text.as_bytes()]),
-        );
-        agent_files_hash = Some(hex(&parts, 16));
-        leader_file_hash = Some(hex(&[leader_file.as_bytes()], 8));
-        config_maps.push(agent_files_config_map(
-            identity,
-            (file, leader_file),
-            observed,
-        ));
-    }
 
-    let mut used = used_config_maps(identity, observed);
-    used.extend(fixed_prefixes.and_then(|fixed| fixed.source));
     let mut workloads = Vec::new();
+    let mut new_boots = Vec::new();
     for workload in &validated.workloads {
         let (plan, config_map) = injection::plan(
             validated,
@@ -256,19 +222,44 @@ pub fn build(
             settings,
         );
         workloads.push((workload.reference.clone(), plan));
-        config_maps.extend(config_map);
+        new_boots.extend(config_map);
     }
+    let boots = boots_after(&workloads, &new_boots, observed);
+    let roles = role_config_map::render(validated, observed, &boots)?;
 
-    let wanted: BTreeSet<_> = config_maps
-        .iter()
-        .filter_map(|map| map.metadata.name.clone())
-        .collect();
-    let unneeded = observed
-        .config_maps
-        .keys()
-        .filter(|name| !wanted.contains(*name) && !used.contains(*name))
-        .cloned()
-        .collect();
+    let mut config_maps = roles.maps;
+    let mut agent_files_hash = None;
+    let mut leader_file_hash = None;
+    if let Some(file) = file {
+        let (file, leader_file) = texts(file)?;
+        let total = file.len() + leader_file.len();
+        if total > MAX_FILES {
+            let (field, message) = size::largest_part(validated, total);
+            return Err(BuildError::Refused(ValidationError::invalid(
+                field, message,
+            )));
+        }
+        // Agents compute the same hash of the files that they have loaded.
+        let mut parts = vec![file.as_bytes()];
+        for (role, text) in &roles.agent_files {
+            parts.extend([role.as_bytes(), text.as_bytes()]);
+        }
+        agent_files_hash = Some(hex(&parts, 16));
+        leader_file_hash = Some(hex(&[leader_file.as_bytes()], 8));
+        config_maps.push(agent_files_config_map(
+            identity,
+            (file, leader_file),
+            observed,
+        ));
+    }
+    config_maps.extend(new_boots);
+
+    let mut used = used_config_maps(identity, observed);
+    used.extend(fixed_prefixes.and_then(|fixed| fixed.source));
+    used.extend(config_maps.iter().map(ResourceExt::name_any));
+    let mut unneeded = roles.unneeded;
+    let stored = observed.config_maps.keys();
+    unneeded.extend(stored.filter(|name| !used.contains(*name)).cloned());
     let released_workloads = released_workloads(validated, observed);
     let signing_secret = validated
         .agent
@@ -276,8 +267,9 @@ pub fn build(
         .map(|_| signing_secret(&identity.name));
     Ok(Prepared {
         config_maps,
-        unmounted,
+        unmounted: roles.unmounted,
         unneeded,
+        warnings: roles.warnings,
         workloads,
         released_workloads,
         deletion_policy: validated.deletion_policy,
@@ -288,15 +280,23 @@ pub fn build(
     })
 }
 
-fn role_config_maps(
-    identity: &ClusterRef,
-    roles: &[ResolvedRole],
-) -> serde_json::Result<Vec<ConfigMap>> {
-    let of_role = |role: &ResolvedRole| {
-        let name = role_config_map(&identity.name, &role.name);
-        Ok(config_map(identity, name, role_config_map::files(role)?))
+/// Returns the boot `ConfigMap` of each workload, as it is after these plans.
+fn boots_after<'a>(
+    workloads: &[(WorkloadRef, WorkloadPlan)],
+    new_boots: &'a [ConfigMap],
+    observed: &'a ObservedState,
+) -> Vec<&'a ConfigMap> {
+    let boot_of = |(reference, plan): &(WorkloadRef, WorkloadPlan)| {
+        let name = match plan {
+            WorkloadPlan::Apply { patch, .. } => {
+                patch["spec"]["template"]["metadata"]["annotations"][BOOT_CONFIG_MAP].as_str()?
+            }
+            WorkloadPlan::Skip(_) => observed.live(reference)?.boot()?,
+        };
+        let new = new_boots.iter().find(|boot| boot.name_any() == name);
+        new.or_else(|| observed.config_maps.get(name))
     };
-    roles.iter().map(of_role).collect()
+    workloads.iter().filter_map(boot_of).collect()
 }
 
 /// Returns the claimed workloads that the resource no longer lists, or whose owner forbids the injected fields.

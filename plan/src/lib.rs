@@ -11,6 +11,7 @@
 mod adopted_clients;
 mod boot_connections;
 mod build;
+mod config_map_refs;
 mod error;
 mod former;
 mod injected_fields;
@@ -37,7 +38,7 @@ pub use build::{
     RoleMoves, Settings, SwitchoverReports, Switchovers, UndeclaredPort, WorkloadNotice,
     WorkloadPlan, adoption_advice, agent_update_advice, build, build_requests, build_withdrawal,
     changed_images, due_startups, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server,
-    progress, refusal_hint, undeclared_ports,
+    progress, refusal_hint, undeclared_ports, unfollowed_roles,
 };
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;

@@ -24,7 +24,7 @@ use serde_json::json;
 
 use self::{borrowed::BorrowedServers, results::TestResults};
 use crate::{
-    build::{RoleMoves, adoption::with_adopted_clients, incoming_keys, progress},
+    build::{RoleMoves, adoption::with_adopted_clients, incoming_keys, key_searches, progress},
     observed::ObservedState,
     validate::{RedisEdit, Requests, ResolvedRole, ValidatedCluster, validate},
 };
@@ -53,7 +53,7 @@ pub fn test_edit(
     let wanted = with_adopted_clients(&wanted, observed).into_owned();
     let edit = Edit::new(wanted, file, observed);
     match edit.preflight(requests) {
-        Preflight::Pending(held) => edit.hold(held, None),
+        Preflight::Pending(held) | Preflight::Undecided(held) => edit.hold(held, None),
         Preflight::Failed(held, failure) => edit.hold(held, Some(failure)),
         Preflight::Skipped => edit.apply_untested(),
         Preflight::Passed => edit.apply(Vec::new()),
@@ -87,6 +87,8 @@ enum Preflight {
     Pending(HeldEdit),
     /// A changed connection fails, or it has failed and its new result is missing.
     Failed(HeldEdit, TestFailure),
+    /// Keys would stay behind, and their role does not say whether they may.
+    Undecided(HeldEdit),
     /// An annotation skips the test of these settings.
     Skipped,
     /// Agents have verified each changed connection.
@@ -117,6 +119,8 @@ struct Edit<'a> {
     /// Test of the wanted connections. Other connections start a new test.
     test: EditTest,
     borrowed: BorrowedServers,
+    /// Old connections that agents search for keys.
+    searches: Vec<Unverified>,
 }
 
 impl<'a> Edit<'a> {
@@ -136,11 +140,22 @@ impl<'a> Edit<'a> {
                 since: observed.at,
                 failure: None,
                 refused_since: None,
+                undecided: BTreeMap::new(),
             },
         };
         let borrowed =
             BorrowedServers::evaluate(&wanted, file, &results, test.refused_since, observed.at);
         test.refused_since = borrowed.refused_since;
+        let searches = searches(&wanted, observed);
+        // Silence does not end a question. The operator may just have restarted.
+        let asked = std::mem::take(&mut test.undecided);
+        for Unverified { connection, .. } in &searches {
+            let RoleConnection { role, client } = connection;
+            let may_have_keys = results.may_have_keys(connection);
+            if may_have_keys.unwrap_or_else(|| asked.contains_key(role)) {
+                test.undecided.insert(role.clone(), client.server());
+            }
+        }
 
         Self {
             wanted,
@@ -151,6 +166,7 @@ impl<'a> Edit<'a> {
             unverified,
             test,
             borrowed,
+            searches,
         }
     }
 
@@ -173,6 +189,15 @@ impl<'a> Edit<'a> {
             let applied = Box::new(before_edit);
             if let Some(failure) = self.failure(&changed) {
                 return Preflight::Failed(HeldEdit { applied, changed }, failure);
+            }
+            // Other edits keep their servers, even while pods from before the last one run.
+            let is_edited = applied.connections() != self.wanted.connections();
+            if is_edited && !self.test.undecided.is_empty() {
+                return Preflight::Undecided(HeldEdit { applied, changed });
+            }
+            let searched = self.searches.iter().map(|entry| entry.connection.clone());
+            if is_edited && self.awaits_first_results(&searched.collect::<Vec<_>>()) {
+                return Preflight::Pending(HeldEdit { applied, changed });
             }
             let awaits_old_servers = self.borrowed.may_recover
                 || self.awaits_first_results(&self.borrowed.connections());
@@ -240,10 +265,12 @@ impl<'a> Edit<'a> {
         let mut unverified = self.unverified;
         for mut entry in unverified_entries(changed, Blocks::Edit, &self.wanted) {
             // After the edit has applied, the movers ask instead, and a person can confirm.
-            entry.incoming = incoming_keys(&self.wanted, self.observed, &entry.connection);
+            entry.incoming =
+                incoming_keys(&self.wanted, self.observed, &entry.connection, &self.test);
             unverified.push(entry);
         }
         unverified.extend(self.borrowed.entries);
+        unverified.extend(self.searches);
 
         let redlock = self.wanted.role(REDLOCK_ROLE);
         let masters = redlock.into_iter().flat_map(ResolvedRole::clients);
@@ -304,11 +331,29 @@ impl<'a> Edit<'a> {
             let failure = self.results.failure(&open, &self.wanted);
             edit.state.test = Some(EditTest {
                 failure,
+                undecided: BTreeMap::new(),
                 ..self.test
             });
         }
         apply_settings(self.wanted, edit)
     }
+}
+
+/// Returns an entry for each old connection that agents search for keys.
+fn searches(wanted: &ValidatedCluster, observed: &ObservedState) -> Vec<Unverified> {
+    let entry = |(connection, search)| Unverified {
+        connection,
+        prefix: None,
+        blocks: Blocks::Edit,
+        withdrawn: false,
+        is_left: true,
+        incoming: Vec::new(),
+        search: Some(search),
+    };
+    key_searches(wanted, observed)
+        .into_iter()
+        .map(entry)
+        .collect()
 }
 
 /// Returns the connections of pods that have been ready. So a revert needs no test while such a pod exists.
@@ -371,8 +416,9 @@ fn unverified_entries(
         connection,
         blocks,
         withdrawn: false,
-        is_borrowed: false,
+        is_left: false,
         incoming: Vec::new(),
+        search: None,
     })
 }
 

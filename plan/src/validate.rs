@@ -22,6 +22,7 @@ mod shard_expansion;
 pub(crate) mod size;
 mod takeover;
 mod targets;
+mod variables;
 mod warm_up;
 mod warnings;
 
@@ -31,7 +32,7 @@ use cabloy_crds::{
     agent_config,
     duration::Duration,
     names::AGENT_PORT,
-    redis_edit::{Blocks, RedisState, RoleConnection, Unverified},
+    redis_edit::{Blocks, EditTest, RedisState, RoleConnection, Unverified},
     request_path,
     resource::{
         Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
@@ -137,12 +138,8 @@ impl RedisEdit {
     /// Returns whether the edit waits for the first results, which take a moment.
     #[must_use]
     pub fn is_pending(&self) -> bool {
-        self.is_held()
-            && self
-                .state
-                .test
-                .as_ref()
-                .is_some_and(|test| test.failure.is_none())
+        let is_open = |test: &EditTest| test.failure.is_none() && test.undecided.is_empty();
+        self.is_held() && self.state.test.as_ref().is_some_and(is_open)
     }
 }
 
@@ -167,7 +164,7 @@ pub struct ValidatedCluster {
     pub workloads: Vec<Workload>,
     /// Redis roles, sorted by name.
     pub roles: Vec<ResolvedRole>,
-    /// Further roles of an app with one connection. They have a `ConfigMap`, and role `default` does their work.
+    /// Further roles that have a `ConfigMap`, while role `default` does their work.
     pub implied_roles: Vec<ResolvedRole>,
     /// Jobs and messages that move when somebody edits the server of a role.
     pub role_data: Vec<RoleData>,
@@ -289,6 +286,7 @@ pub fn validate(
         .warnings
         .extend(warnings::of_schedules(&validated, now));
     validated.warnings.extend(size::warnings(&validated));
+    validated.warnings.extend(variables::warnings(&validated));
     Ok(validated)
 }
 
@@ -378,7 +376,7 @@ fn resolve_as_written(
         implies_merge: false,
         pause: pause(app),
         workloads,
-        implied_roles: roles::implied(app, &roles),
+        implied_roles: roles::implied(spec, &roles),
         roles,
         role_data,
         agent: settings,

@@ -13,7 +13,7 @@ const MINIMAL = load(read('examples/minimal.yaml'));
 const CHART = load(read('charts/cabloy-operator/values.yaml'));
 
 /** First keys of other YAML: values of the chart, and parts of a container, a ConfigMap or a file of Compose. */
-const OTHER = [...Object.keys({ ...CHART, ...CHART.metrics.prometheusRule }), 'command', 'data', 'services'];
+const OTHER = [...Object.keys({ ...CHART, ...CHART.metrics.prometheusRule }), 'command', 'data', 'env', 'services'];
 
 /**
  * Returns the fields of the spec that an example sets, or nothing if it is no part of a CabloyCluster.

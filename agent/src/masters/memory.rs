@@ -138,6 +138,7 @@ impl From<MemoryMaster> for MasterSets {
             db: 0,
             username: None,
             password: None,
+            is_password_trimmed: false,
             sentinel_password: None,
             tls: None,
         };

@@ -162,7 +162,8 @@ pub(crate) async fn connect(
 ) -> Result<Connection, NodeError> {
     let (address, sentinels) = find_master(server).await?;
     let tls = server.tls.as_ref();
-    let mut connection = open(&address, tls, &login(server), response_timeout).await?;
+    let opened = open(&address, tls, &login(server), response_timeout).await;
+    let mut connection = opened.map_err(|error| with_trimmed_password(error, server))?;
     if let Some(sentinels) = sentinels {
         connection.sentinels = Some((Arc::clone(&sentinels), address.clone()));
         let closed = connection.closed.clone();
@@ -177,6 +178,15 @@ pub(crate) async fn connect(
         tokio::spawn(watch.instrument(span));
     }
     Ok(connection)
+}
+
+/// Names a likely cause of a wrong password: a server that takes it from a variable keeps its white space.
+fn with_trimmed_password(mut error: NodeError, server: &Server) -> NodeError {
+    if error.kind == ErrorKind::WrongPassword && server.is_password_trimmed {
+        error.message += "; agents ignore the line break or white space around the password in \
+                          its Secret: if the server has that too, remove it from both";
+    }
+    error
 }
 
 /// Messages of channels. They end when the connection breaks, or when sentinels name another master.

@@ -71,7 +71,7 @@ impl Requirements {
             only_publishes: role == BROADCAST_ROLE,
             runs_scripts: has_jobs || role == REDLOCK_ROLE || role == "limiter" && !is_generic,
             has_vona_cache: is_vona && VONA_CACHES.contains(&role),
-            keeps_keys: has_jobs || contents.must_be_kept(),
+            keeps_keys: has_jobs || !contents.may_be_lost(),
         }
     }
 

@@ -62,6 +62,7 @@ mod tests {
             db: 0,
             username: None,
             password: None,
+            is_password_trimmed: false,
             sentinel_password: None,
             tls: None,
         };

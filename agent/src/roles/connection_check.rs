@@ -11,9 +11,9 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{AgentFile, RedisClient};
 use cabloy_crds::agent_status::{ConnectionTest, Problem};
 use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::names::FORMER_SECRETS_DIR;
+use cabloy_crds::names::{DEFAULT_CONNECTION, FORMER_SECRETS_DIR};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::{Blocks, IncomingKeys, RoleConnection, Unverified};
+use cabloy_crds::redis_edit::{Blocks, IncomingKeys, KeySearch, RoleConnection, Unverified};
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use tokio::time::timeout;
@@ -23,6 +23,7 @@ use super::Roles;
 use super::foreign_keys::{self, Arrival};
 use super::transfer::AGENT_INFIX;
 use super::transfer::checks::write_marker;
+use super::transfer::queue_keys::has_other_keys;
 use super::transfer::server::{Error, OpenServer, command};
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::{LoadedConfig, read_server, without_secrets};
@@ -131,7 +132,7 @@ async fn test_all(
     join_all(pending).await.into_iter().collect()
 }
 
-fn log_result(ConnectionTest { partial, error }: &ConnectionTest) {
+fn log_result(ConnectionTest { partial, error, .. }: &ConnectionTest) {
     match error {
         Some(problem) => tracing::debug!(error = problem.message, "a connection test failed"),
         None if *partial => tracing::debug!(
@@ -158,7 +159,7 @@ pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem>
     let mut problems = Vec::new();
     // If a server that the edit leaves fails, the edit only gets no switchover.
     let entries = loaded.file.unverified.iter();
-    for Unverified { connection, .. } in entries.filter(|entry| !entry.is_borrowed) {
+    for Unverified { connection, .. } in entries.filter(|entry| !entry.is_left) {
         let test = tests.get(&connection.id());
         let Some(error) = test.and_then(|test| test.error.as_ref()) else {
             continue;
@@ -187,6 +188,7 @@ async fn test(loaded: &LoadedConfig, entry: &Unverified) -> ConnectionTest {
             .is_some_and(|path| path.starts_with(FORMER_SECRETS_DIR))
     };
     match read_server(&client, &entry.connection.role) {
+        Ok(server) if let Some(search) = &entry.search => search_keys(server, search).await,
         Ok(server) => {
             let needs = requirements(loaded, entry);
             let verified = async {
@@ -196,18 +198,36 @@ async fn test(loaded: &LoadedConfig, entry: &Unverified) -> ConnectionTest {
             ConnectionTest {
                 partial: false,
                 error: verified.await.err(),
+                is_empty: false,
             }
         }
         // Only pods that start after the edit have its new Secrets.
         Err(problem) if is_unmounted(&problem) => ConnectionTest {
             partial: true,
             error: test_without_secrets(&client).await,
+            is_empty: false,
         },
         Err(problem) => ConnectionTest {
             partial: false,
             error: Some(problem),
+            is_empty: false,
         },
     }
+}
+
+/// Searches a server that the edit leaves. It reports no key, because the name of a session is a secret.
+async fn search_keys(server: Server, search: &KeySearch) -> ConnectionTest {
+    let has_keys = async {
+        let server = OpenServer::connect_to_read(server).await?;
+        has_other_keys(&server, &search.other_prefixes).await
+    };
+    let mut test = ConnectionTest::default();
+    match has_keys.await {
+        Ok(has_keys) => test.is_empty = !has_keys,
+        Err(Error::NoConnection(_, error)) => test.error = Some(problem(&error, None)),
+        Err(error) => tracing::debug!(%error, "cannot search an old server, so it may have keys"),
+    }
+    test
 }
 
 /// Connects without any Secret. Returns only errors that no Secret can explain.
@@ -238,6 +258,8 @@ fn requirements(loaded: &LoadedConfig, entry: &Unverified) -> Requirements {
     let is_in_use = loaded
         .clients
         .get(role)
+        // Until the resource lists a role, it uses this one.
+        .or(loaded.clients.get(DEFAULT_CONNECTION))
         .into_iter()
         .flatten()
         .any(|used| used.server() == client.server());

@@ -239,7 +239,7 @@ impl<'a> Arrival<'a> {
                 |key: &&Vec<u8>| !is_agents(key) && !has_prefix(key, self.other_prefixes);
             if let Some(key) = keys.iter().find(is_foreign) {
                 return Ok(Some(Finding::Foreign {
-                    key: printable(key),
+                    key: example(key, prefix),
                     id: uuid::Uuid::new_v4().simple().to_string(),
                 }));
             }
@@ -306,6 +306,15 @@ impl<'a> Arrival<'a> {
     fn key(&self, prefix: &str) -> Option<String> {
         let id = &self.file.installation.as_ref()?.id;
         Some(format!("{prefix}{AGENT_INFIX}arrival:{id}"))
+    }
+}
+
+/// Names a key for a message. In a whole database it may be a session, whose name is a secret.
+fn example(key: &[u8], prefix: &str) -> String {
+    match key.iter().position(|byte| *byte == b':') {
+        _ if !prefix.is_empty() => printable(key),
+        Some(colon) => printable(&key[..=colon]) + "*",
+        None => "one without a prefix".to_owned(),
     }
 }
 

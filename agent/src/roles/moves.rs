@@ -324,10 +324,16 @@ impl Mover {
         )))
     }
 
-    /// Removes the marker key from the new server after the last round. If both servers are one, callers leave the key,
-    /// because another agent may be about to read it.
-    async fn remove_marker_if_done(&self, to: &OpenServer, round: Round) -> Result<Round, Error> {
+    /// After the last round, names the queues that stay, and removes the marker key from the new server. If both servers
+    /// are one, nothing stays, and callers leave the key, because another agent may be about to read it.
+    async fn end_round(
+        &mut self,
+        from: &OpenServer,
+        to: &OpenServer,
+        round: Round,
+    ) -> Result<Round, Error> {
         if round == Round::Done {
+            self.find_other_queues(from).await?;
             to.query::<()>(&server::command("UNLINK", self.key("mark")))
                 .await?;
         }

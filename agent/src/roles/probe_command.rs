@@ -66,6 +66,7 @@ pub async fn probe_server(address: HostPort, has_tls: bool) -> Probe {
                 db: 0,
                 username: None,
                 password: None,
+                is_password_trimmed: false,
                 sentinel_password: None,
                 tls,
             };

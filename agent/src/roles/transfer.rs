@@ -3,7 +3,7 @@
 //! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand.
 //! * [`keys`] lists keys. [`big_keys`] reads those that need several commands. `value.lua` reads and writes the others.
 //! * [`pieces`] keeps each reply small. [`streams`] and [`dumps`] copy the types that have no plain elements.
-//! * [`lineage_marker`] shows whether the keys on a server are outdated.
+//! * [`lineage_marker`] shows whether the keys on a server are outdated. [`queue_keys`] finds queues of any prefix.
 
 pub(super) mod big_keys;
 pub(super) mod checks;
@@ -11,6 +11,7 @@ mod dumps;
 pub(super) mod keys;
 pub(super) mod lineage_marker;
 mod pieces;
+pub(super) mod queue_keys;
 pub(super) mod server;
 mod streams;
 pub(super) mod wait_reason;

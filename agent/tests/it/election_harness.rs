@@ -164,6 +164,7 @@ pub fn masters<'a>(servers: impl IntoIterator<Item = &'a Redis>) -> Masters {
         db: 0,
         username: None,
         password: None,
+        is_password_trimmed: false,
         sentinel_password: None,
         tls: None,
     };

@@ -129,6 +129,7 @@ fn master(host: &str, port: u16) -> Server {
         db: 0,
         username: None,
         password: None,
+        is_password_trimmed: false,
         sentinel_password: None,
         tls: None,
     }

@@ -10,7 +10,7 @@ use clap::Args;
 
 use crate::cluster::ClusterArgs;
 use crate::exit_code::{Failure, needs_takeover};
-use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
+use crate::leader_wait::{MAX_WAIT, read_with_leader, wait_before_poll, warn_if_operator_is_down};
 use crate::model::failed_ticks::Repair;
 use crate::user_request::UserRequest;
 use crate::{format, terminal};
@@ -38,7 +38,7 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
 
     let cluster = args.cluster.connect().await?;
     let read = async || cluster.read(&cluster.resource().await?, 1).await;
-    let app = read().await?;
+    let app = read_with_leader(&cluster, name).await?;
     let failed = Repair::find(&app, name)?;
     let Some(until) = failed.last_failure() else {
         terminal::print(&format!(

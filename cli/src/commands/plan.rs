@@ -127,6 +127,7 @@ impl Input<'_> {
         let warnings = planned
             .warnings
             .iter()
+            .chain(&prepared.warnings)
             .cloned()
             .chain(planned.requests.refusals.iter().map(ToString::to_string))
             .chain(unused_roles::warnings(planned))

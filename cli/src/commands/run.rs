@@ -20,7 +20,7 @@ use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::{Failure, needs_takeover};
 use crate::format;
 use crate::leader_wait::{
-    MAX_READ_OUTAGE, POLL_INTERVAL, wait_before_poll, warn_if_operator_is_down,
+    MAX_READ_OUTAGE, POLL_INTERVAL, read_with_leader, wait_before_poll, warn_if_operator_is_down,
 };
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
@@ -131,7 +131,7 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     let resource = cluster.resource().await?;
     let mut runs = None;
     if args.failed {
-        let app = cluster.read(&resource, 1).await?;
+        let app = read_with_leader(&cluster, &args.name).await?;
         let repair = Repair::find(&app, &args.name)?;
         let Some((from, to)) = repair.period() else {
             args.print(&format!(

@@ -46,7 +46,7 @@ impl<'a> Repair<'a> {
             TaskId::Schedule(_) | TaskId::Shard(..) => {}
         }
         let shards = app.shards(name)?;
-        if !app.leader_has_answered() || shards.iter().any(|shard| !shard.is_reported) {
+        if Self::awaits_leader(app, name) {
             let why = app
                 .summary_only
                 .as_deref()
@@ -56,6 +56,13 @@ impl<'a> Repair<'a> {
             )));
         }
         Ok(Self::of(shards))
+    }
+
+    /// Returns whether the schedule exists, and no leader has reported on it.
+    pub fn awaits_leader(app: &App, name: &str) -> bool {
+        app.shards(name).is_ok_and(|shards| {
+            !app.leader_has_answered() || shards.iter().any(|shard| !shard.is_reported)
+        })
     }
 
     /// Returns the period of these ticks. So a tick that fails after the user has seen the list is not part of it.

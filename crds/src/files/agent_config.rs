@@ -138,7 +138,10 @@ pub struct LeaderFile {
     /// See [`AgentFile::moves`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMove>,
-    /// See [`AgentFile::switchovers`]. The preload reads this field and the one before.
+    /// Until 0.8: the moves that copy a whole database. An agent of 0.6.0 would copy queues and the election too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub database_copies: Vec<RoleMove>,
+    /// See [`AgentFile::switchovers`]. The preload reads this field and `moves`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub switchovers: SwitchoverState,
 }
@@ -174,11 +177,15 @@ impl AgentFile {
     /// Splits the configuration into the two files.
     #[must_use]
     pub fn split(mut self) -> (Self, LeaderFile) {
+        let (database_copies, moves) = std::mem::take(&mut self.moves)
+            .into_iter()
+            .partition(RoleMove::copies_database);
         let leader = LeaderFile {
             format: Format,
             operator_state: std::mem::take(&mut self.operator_state),
             ended: std::mem::take(&mut self.ended),
-            moves: std::mem::take(&mut self.moves),
+            moves,
+            database_copies,
             switchovers: std::mem::take(&mut self.switchovers),
         };
         (self, leader)
@@ -193,13 +200,14 @@ impl AgentFile {
             operator_state,
             ended,
             moves,
+            database_copies,
             switchovers,
         }: LeaderFile,
     ) -> Self {
         Self {
             operator_state,
             ended,
-            moves,
+            moves: [moves, database_copies].concat(),
             switchovers,
             ..self
         }

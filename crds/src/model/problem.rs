@@ -357,6 +357,12 @@ problems! {
         /// Correct the server or the edit, or revert the edit. See `docs/guides/redis.md#what-the-test-checks` and
         /// `docs/guides/redis-moves.md#the-test`.
         RedisTestFailed: Error, Redis, Operator, ClusterNotReady, None;
+        /// An edit gives a role of a `generic` app another server, and the role's keys would stay on the old one. Pods
+        /// keep the old settings.
+        ///
+        /// Write `move: Copy` for that role to take the keys along, or `move: None` to leave them. See
+        /// `docs/guides/redis-moves.md#a-generic-app`.
+        MoveUndecided: Error, Redis, Operator, ClusterNotReady, None;
         /// An edit of Redis was applied, and no pod has tried its connections.
         ///
         /// Watch whether the new pods become ready. If the message names the annotation `cabloy.io/skip-redis-test`,

@@ -57,12 +57,23 @@ pub struct Unverified {
     /// Whether the resource no longer names it. Then only pods that have it try it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub withdrawn: bool,
-    /// Whether the edit leaves this connection, and new pods would borrow it. Its failure does not stop the edit.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub is_borrowed: bool,
+    /// Whether the edit leaves this connection. Its failure does not stop the edit.
+    #[serde(rename = "isBorrowed", default, skip_serializing_if = "is_default")]
+    pub is_left: bool,
     /// Keys and jobs that the edit brings to this server. The test fails if foreign keys are in their place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incoming: Vec<IncomingKeys>,
+    /// Set if the edit leaves this connection without a copy. Agents then only search it for keys of the app.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub search: Option<KeySearch>,
+}
+
+/// Search for the keys of a role without a prefix.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KeySearch {
+    /// Prefixes of other data. Their keys do not count, and neither do those of queues.
+    pub other_prefixes: Vec<String>,
 }
 
 /// Keys or jobs of one client that come from another server.
@@ -114,6 +125,9 @@ pub struct EditTest {
     /// Start of the time in which a server that new pods would borrow refuses them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused_since: Option<Timestamp>,
+    /// Roles whose keys would stay behind, each with its old server. The edit waits until they have the field `move`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub undecided: BTreeMap<String, String>,
 }
 
 /// Reason why an edit does not continue.

@@ -161,22 +161,13 @@ impl RoleContents {
         }
     }
 
-    /// Returns whether the keys are known to have no other copy, so that their server must not evict them.
-    #[must_use]
-    pub fn must_be_kept(self) -> bool {
-        matches!(
-            self,
-            Self::Locks | Self::Jobs | Self::SignIns | Self::Sockets
-        )
-    }
-
     /// Returns whether the app computes the values again if they are missing.
     #[must_use]
     pub fn is_cache(self) -> bool {
         matches!(self, Self::Cache | Self::DatabaseCache)
     }
 
-    /// Returns whether a loss is known to do no lasting harm. For unknown keys, neither this nor the opposite holds.
+    /// Returns whether a loss is known to do no lasting harm. Otherwise the server must not evict the keys.
     #[must_use]
     pub fn may_be_lost(self) -> bool {
         self.is_cache() || matches!(self, Self::Counters | Self::Messages)
@@ -232,15 +223,14 @@ mod tests {
 
     #[test]
     fn the_framework_decides_whether_the_keys_of_a_role_may_be_lost() {
-        for (framework, role, must_be_kept, may_be_lost) in [
-            (Framework::Vona, "cache", true, false),
-            (Framework::Cabloy4, "cache", false, true),
-            (Framework::Cabloy4, "queue", true, false),
-            (Framework::Cabloy4, "limiter", false, true),
-            (Framework::Cabloy4, "own", false, false),
+        for (framework, role, may_be_lost) in [
+            (Framework::Vona, "cache", false),
+            (Framework::Cabloy4, "cache", true),
+            (Framework::Cabloy4, "queue", false),
+            (Framework::Cabloy4, "limiter", true),
+            (Framework::Cabloy4, "own", false),
         ] {
             let contents = RoleContents::of(framework, role);
-            assert_eq!(contents.must_be_kept(), must_be_kept, "{contents:?}");
             assert_eq!(contents.may_be_lost(), may_be_lost, "{contents:?}");
         }
     }

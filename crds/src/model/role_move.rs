@@ -15,6 +15,10 @@ use crate::syntax::is_default;
 /// Move of a role's data from the server before an edit to the server after it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a stored field, and independent of the others"
+)]
 pub struct RoleMove {
     /// Unix time of the edit. No two moves of a role have the same one.
     pub id: u64,
@@ -46,9 +50,18 @@ pub struct RoleMove {
     /// How we know that the data belongs to the app.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ownership: Ownership,
+    /// Whether the manifests of a generic app take the new server from the role's `ConfigMap`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_followed: bool,
 }
 
 impl RoleMove {
+    /// Returns whether it copies keys without a prefix, and so all that belong to no queue and no other role.
+    #[must_use]
+    pub fn copies_database(&self) -> bool {
+        self.copied_prefixes().iter().any(String::is_empty)
+    }
+
     /// Returns the prefixes whose keys are copied.
     #[must_use]
     pub fn copied_prefixes(&self) -> Vec<String> {
@@ -117,6 +130,9 @@ pub struct FormerServer {
     pub to: String,
     /// Reason why the app does not need its data.
     pub end: MoveEnd,
+    /// See [`MoveDetails::other_queues`].
+    #[serde(rename = "otherQueues", default, skip_serializing_if = "is_default")]
+    pub other_queues: BTreeSet<String>,
 }
 
 /// Reason why an app does not need the data on a former server.
@@ -217,6 +233,9 @@ pub struct MoveDetails {
     pub doubt: Option<Doubt>,
     /// Time from which the old server counts as dead or refusing. Absent unless that server causes the error.
     pub old_server_lost_at: Option<Timestamp>,
+    /// Some queues with open jobs that stay on the old server, because the resource does not name their prefix.
+    #[serde(skip_serializing_if = "is_default")]
+    pub other_queues: BTreeSet<String>,
 }
 
 /// Reason why it may be wrong to take the data from the old server. Each has its own advice.
@@ -228,8 +247,8 @@ pub enum Doubt {
         /// Addresses from which they are connected. Empty if the server does not list its clients.
         addresses: BTreeSet<IpAddr>,
     },
-    /// The old server does not list its clients, so idle workers of a generic app would go unnoticed.
-    HiddenClients,
+    /// Nothing shows that a generic app uses the new server.
+    NotFollowed,
     /// No pod of this installation has worked with the old server.
     UnusedServer,
     /// The resource does not name the prefix of the jobs.

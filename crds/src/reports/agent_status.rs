@@ -142,6 +142,9 @@ pub struct ConnectionTest {
     pub partial: bool,
     /// Reason why the connection does not work.
     pub error: Option<Problem>,
+    /// Whether a search has read all keys, and has found none of the role.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_empty: bool,
 }
 
 impl ConnectionTest {
@@ -660,7 +663,12 @@ mod tests {
             (true, None, false),
             (false, Some(refused), false),
         ] {
-            assert_eq!(ConnectionTest { partial, error }.is_verified(), expected);
+            let test = ConnectionTest {
+                partial,
+                error,
+                is_empty: false,
+            };
+            assert_eq!(test.is_verified(), expected);
         }
     }
 

@@ -1,5 +1,7 @@
 //! Redis servers of the app, and which role uses which server.
 
+mod secret_rules;
+
 use std::collections::BTreeMap;
 
 use kube::KubeSchema;
@@ -16,23 +18,33 @@ use crate::model::names::DEFAULT_CONNECTION;
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = Rule::new(
-        "has(self.host) ? !has(self.connections) || !('default' in self.connections) : \
-         has(self.connections)"
+        "has(self.host) || has(self.secretRef) ? \
+         !has(self.connections) || !('default' in self.connections) : has(self.connections)"
     )
-    .message("write host or connections: host is the short form of connections.default"),
+    .message(
+        "write host or connections: host and secretRef are the short form of connections.default"
+    ),
     validation = Rule::new(
         "!(has(self.port) || has(self.db) || has(self.username) || has(self.passwordSecretRef) || \
-         has(self.tls)) || has(self.host)"
+         has(self.tls)) || has(self.host) || has(self.secretRef)"
     )
     .message(
         "port, db, username, passwordSecretRef and tls go with host: write them at their connection"
     ),
-    validation = Rule::new("!has(self.username) || has(self.passwordSecretRef)")
-        .message("username needs passwordSecretRef: add it, or remove username"),
+    validation = Rule::new(
+        "!has(self.secretRef) || !has(self.secretRef.keys) || \
+         has(self.host) != (has(self.secretRef.keys.host) || has(self.secretRef.keys.url))"
+    )
+    .message("write one of host, secretRef.keys.host and secretRef.keys.url"),
+    validation = secret_rules::username_has_password(),
+    validation = secret_rules::password_stands_once(),
+    validation = secret_rules::certificates_have_tls(),
+    validation = secret_rules::certificates_stand_once(),
+    validation = secret_rules::port_and_username_stand_once(),
     validation = Rule::new(
         "!has(self.roles) || self.roles.all(r, !has(self.roles[r].connection) || \
          (has(self.connections) && self.roles[r].connection in self.connections) || \
-         (has(self.host) && self.roles[r].connection == 'default'))"
+         ((has(self.host) || has(self.secretRef)) && self.roles[r].connection == 'default'))"
     )
     .message(
         "roles.<role>.connection must be a name of connections: correct it, or add the connection"
@@ -40,7 +52,7 @@ use crate::model::names::DEFAULT_CONNECTION;
     validation = Rule::new(
         "!has(self.roles) || self.roles.all(r, !has(self.roles[r].connections) || \
          self.roles[r].connections.all(c, (has(self.connections) && c in self.connections) || \
-         (has(self.host) && c == 'default')))"
+         ((has(self.host) || has(self.secretRef)) && c == 'default')))"
     )
     .message(
         "roles.redlock.connections must be names of connections: correct them, or add the \
@@ -54,7 +66,7 @@ use crate::model::names::DEFAULT_CONNECTION;
          connection for any other role"
     ),
     validation = Rule::new(
-        "!has(self.roles) || has(self.host) || \
+        "!has(self.roles) || has(self.host) || has(self.secretRef) || \
          (has(self.connections) && 'default' in self.connections) || \
          self.roles.all(r, has(self.roles[r].connection) || has(self.roles[r].connections) || \
          has(self.roles[r].host))"
@@ -99,6 +111,9 @@ pub struct Redis {
     pub username: Option<String>,
     /// Secret with the password of `host`. Default: no password.
     pub password_secret_ref: Option<SecretKeyRef>,
+    /// Secret with several parts of the default server. Short form of `connections: {default: {secretRef: ...}}`.
+    /// Default: none.
+    pub secret_ref: Option<ConnectionSecret>,
     /// TLS settings of `host`. Default: no TLS.
     pub tls: Option<Tls>,
     /// Redis servers by name. Roles that name no server use the connection `default`. Write either this or `host`.
@@ -134,18 +149,24 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Writes the short form out: `host` and the fields beside it become the connection `default`.
+    /// Returns whether `host` or `secretRef` stands for the connection `default`.
+    #[must_use]
+    pub fn has_short_form(&self) -> bool {
+        self.host.is_some() || self.secret_ref.is_some()
+    }
+
+    /// Writes the short form out: its fields become the connection `default`.
     #[must_use]
     pub fn expand(mut self) -> Self {
-        if let Some(host) = self.host.take() {
+        if self.has_short_form() {
             let connection = Connection {
-                host: Some(host),
+                host: self.host.take(),
                 port: self.port.take(),
                 db: self.db.take(),
                 username: self.username.take(),
                 password_secret_ref: self.password_secret_ref.take(),
                 tls: self.tls.take(),
-                secret_ref: None,
+                secret_ref: self.secret_ref.take(),
                 sentinel: None,
             };
             self.connections
@@ -181,37 +202,11 @@ impl Redis {
     ),
     validation = Rule::new("!has(self.port) || !has(self.sentinel)")
         .message("port goes with host: write the ports of the sentinels at their nodes"),
-    validation = Rule::new(
-        "!has(self.username) || has(self.passwordSecretRef) || \
-         (has(self.secretRef) && (!has(self.secretRef.keys) || \
-         has(self.secretRef.keys.password) || has(self.secretRef.keys.url)))"
-    )
-    .message("username needs passwordSecretRef: add it, or remove username"),
-    validation = Rule::new(
-        "!has(self.secretRef) || !has(self.passwordSecretRef) || \
-         (has(self.secretRef.keys) && !has(self.secretRef.keys.password))"
-    )
-    .message(
-        "secretRef has the password already: remove passwordSecretRef, or write secretRef.keys \
-         without password"
-    ),
-    validation = Rule::new(
-        "!has(self.secretRef) || !has(self.secretRef.keys) || has(self.tls) || \
-         !(has(self.secretRef.keys.ca) || has(self.secretRef.keys.cert))"
-    )
-    .message("certificates in secretRef.keys need TLS: add tls: {}"),
-    validation = Rule::new(
-        "!has(self.secretRef) || !has(self.secretRef.keys) || !has(self.tls) || \
-         !((has(self.secretRef.keys.ca) && has(self.tls.caSecretRef)) || \
-         (has(self.secretRef.keys.cert) && has(self.tls.certSecretRef)))"
-    )
-    .message("write each certificate once: in secretRef.keys or in tls"),
-    validation = Rule::new(
-        "!has(self.secretRef) || !has(self.secretRef.keys) || \
-         !((has(self.secretRef.keys.port) && has(self.port)) || \
-         (has(self.secretRef.keys.username) && has(self.username)))"
-    )
-    .message("write port and username once: in secretRef.keys or beside it")
+    validation = secret_rules::username_has_password(),
+    validation = secret_rules::password_stands_once(),
+    validation = secret_rules::certificates_have_tls(),
+    validation = secret_rules::certificates_stand_once(),
+    validation = secret_rules::port_and_username_stand_once()
 )]
 pub struct Connection {
     /// Host name or IP address of the server. Default: the server that `sentinel` or `secretRef` names.
@@ -430,7 +425,8 @@ pub struct Role {
     )]
     pub key_prefix: Option<String>,
     /// What happens to the data of the role when you edit its server. Default: jobs move, caches of the
-    /// database start empty, and other keys are copied. In a generic app, they need `keyPrefix` for that.
+    /// database start empty, and other keys are copied. In a generic app, a role without `keyPrefix` needs `Copy` for
+    /// that, which then takes its whole database, except queues and the prefixes of other roles.
     #[serde(default, rename = "move", skip_serializing_if = "Option::is_none")]
     pub data_move: Option<DataMove>,
 }

@@ -31,6 +31,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::TestingRedis => "正在测试新的 Redis 设置",
         ProblemKind::AwaitingRedis => "等待新的 Redis 服务器",
         ProblemKind::RedisTestFailed => "新的 Redis 设置未通过测试",
+        ProblemKind::MoveUndecided => "尚未决定是否复制键",
         ProblemKind::RedisNotChecked => "新的 Redis 设置未经测试",
         ProblemKind::KeyspaceShared => "另一份资源在使用相同的键",
         ProblemKind::AwaitingMigration => "重启在等待数据库迁移",
@@ -193,6 +194,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::UpdateAvailable | Kind::OutdatedLeader => "请用 kubectl rollout restart 更新 agent。",
         Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",
         Kind::RedisTestFailed => "Pod 仍在使用原来的设置。请改正或撤销这次修改。",
+        Kind::MoveUndecided => "请在该角色中写 move: Copy 来带走键，或者写 move: None 来留下它们。",
         Kind::KeyspaceShared => {
             "请让每份资源使用自己的服务器或数据库。如果两者本来就是同一个应用，请填写 app.sharedWith。"
         }

@@ -43,6 +43,8 @@ pub enum Error {
         name: String,
         source: Box<kube::Error>,
     },
+    #[error("workloads cannot be listed: {}", describe(.0))]
+    ListWorkloads(Box<kube::Error>),
     /// The revisions of the workloads could not be listed.
     #[error("revisions cannot be listed: {}", describe(.0))]
     ListRevisions(Box<kube::Error>),
@@ -68,6 +70,7 @@ impl Error {
             Self::ApplyConfigMap { .. } => "ApplyConfigMap",
             Self::DeleteConfigMap { .. } => "DeleteConfigMap",
             Self::MakeSigningKey { .. } => "MakeSigningKey",
+            Self::ListWorkloads(_) => "ListWorkloads",
             Self::ListRevisions(_) => "ListRevisions",
             Self::ApplyWorkload { .. } => "ApplyWorkload",
             Self::WithdrawWorkload { .. } => "WithdrawWorkload",
@@ -113,6 +116,8 @@ pub struct Applied {
     pub released: Vec<(WorkloadRef, Removed)>,
     /// `ConfigMaps` that no pod needs, and that could not be written, each with the reason.
     pub unwritten: Vec<(String, String)>,
+    /// Warnings about the written `ConfigMaps`.
+    pub warnings: Vec<String>,
     /// Message of the API server if it does not allow the operator to create the signing key.
     pub signing_secret_error: Option<String>,
     /// Moves of data to other Redis servers.
@@ -144,6 +149,7 @@ pub async fn apply(
         config_maps,
         unmounted,
         unneeded,
+        warnings,
         workloads,
         released_workloads: to_release,
         deletion_policy,
@@ -236,6 +242,7 @@ pub async fn apply(
         workloads: outcomes,
         released,
         unwritten,
+        warnings,
         signing_secret_error: signing_refused,
         moves,
         writes,

@@ -462,7 +462,7 @@ where
 
 /// Returns `ConfigMaps` of deleted resources without remaining workloads, revisions and pods.
 ///
-/// While a revision exists, somebody may roll back to it.
+/// While a revision exists, somebody may roll back to it. Those of roles always stay, because any manifest may read them.
 fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef, String)> {
     let mut unused = stores.config_maps.clusters();
     for cluster in stores.clusters.state() {
@@ -495,7 +495,8 @@ fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef,
         let until = seen
             .get(&cluster)
             .map_or(Timestamp::now() - RESTORE_TIME, |seen| seen.at);
-        let old = maps.iter().filter(|map| {
+        let ours = maps.iter().filter(|map| !config_maps::is_of_role(map));
+        let old = ours.filter(|map| {
             map.creation_timestamp()
                 .is_none_or(|created| created.0 <= until)
         });

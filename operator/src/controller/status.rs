@@ -288,7 +288,7 @@ fn record_applied(
     for error in &validated.requests.refusals {
         findings.push(Finding::new(ProblemKind::BadTrigger, error.to_string()));
     }
-    for warning in &validated.warnings {
+    for warning in validated.warnings.iter().chain(&applied.warnings) {
         findings.push(Finding::new(ProblemKind::AcceptedWithWarnings, warning));
     }
     for (_, reason) in &applied.unwritten {

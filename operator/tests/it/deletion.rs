@@ -33,7 +33,7 @@ async fn a_deletion_by_mistake_can_be_rolled_back() {
     undo().await;
     assert_eq!(stage.get("deployment", "web").await["spec"], injected);
 
-    // The ConfigMaps and the key are deleted with the last revision that needs them.
+    // The other ConfigMaps and the key are deleted with the last revision that needs them.
     undo().await;
     stage
         .kubectl(&[
@@ -45,12 +45,18 @@ async fn a_deletion_by_mistake_can_be_rolled_back() {
             r#"{"spec":{"replicas":0,"revisionHistoryLimit":0}}"#,
         ])
         .await;
-    until("the ConfigMaps to go", COLLECTED, async || {
-        let left = stage.config_maps().await;
-        left.is_empty()
-            .then_some(())
-            .ok_or_else(|| format!("{left:?}"))
-    })
+    let mut of_roles = config_maps;
+    of_roles.retain(|name, _| name.starts_with("shop-redis-"));
+    until(
+        "only the ConfigMaps of roles to stay",
+        COLLECTED,
+        async || {
+            let left = stage.config_maps().await;
+            (left == of_roles)
+                .then_some(())
+                .ok_or_else(|| format!("{left:?}"))
+        },
+    )
     .await;
     until("the key to go", COLLECTED, async || {
         stage.get("secret", "shop-signing").await.is_null()

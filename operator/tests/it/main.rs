@@ -24,6 +24,7 @@ mod reconcile;
 mod recreation;
 mod redis;
 mod releases;
+mod role_config_maps;
 mod schedules;
 mod signing;
 mod status;

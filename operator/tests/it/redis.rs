@@ -146,8 +146,8 @@ async fn a_rollback_boots_on_the_old_endpoints() {
     assert_eq!(boot(&stage.get("deployment", "web").await), second);
     assert_eq!(
         stage.get("configmap", "shop-redis-cache").await["data"]["host"],
-        "redis-last",
-        "agents and people follow at once"
+        "redis-new",
+        "a container that restarts gets the server of the others"
     );
     stage.kubectl(&["rollout", "undo", "deployment/web"]).await;
     stage.settle("shop").await;
@@ -303,14 +303,14 @@ async fn a_config_map_of_the_same_name_is_reported_and_left_alone() {
         "{message}"
     );
     // Somebody copies one of the operator's ConfigMaps with its labels.
-    let mut copy = stage.get("configmap", "shop-redis-queue").await;
+    let mut copy = stage.get("configmap", "shop-agent").await;
     copy["metadata"] = json!({ "name": "copy", "labels": copy["metadata"]["labels"] });
     stage.apply(&copy).await;
     stage.reconcile("shop").await;
     stage.reconcile("shop").await;
     stage.delete("shop").await;
     until("our ConfigMaps to go", SOON, async || {
-        stage.get("configmap", "shop-redis-queue").await.is_null()
+        stage.get("configmap", "shop-agent").await.is_null()
     })
     .await;
     assert_eq!(stage.get("configmap", "shop-redis-cache").await, before);

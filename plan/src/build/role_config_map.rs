@@ -1,40 +1,266 @@
-//! Renders the files in a role's `ConfigMap`.
+//! Renders the `ConfigMaps` of the roles.
+//!
+//! A manifest may take its variables from them, and kubelet reads those whenever a container starts. So they change
+//! only together with the pods, and lose nothing that a manifest names.
 
 use std::collections::BTreeMap;
 
 use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, HostPort, RoleFile, to_text},
-    names::CLIENT_FILE,
+    agent_config::{ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, to_text},
+    enums::Framework,
+    format,
+    names::{CLIENT_FILE, DEFAULT_CONNECTION},
+    object_names::role_config_map,
 };
+use k8s_openapi::api::core::v1::ConfigMap;
 
-use crate::validate::ResolvedRole;
+use super::{BuildError, config_map};
+use crate::{
+    boot_connections,
+    config_map_refs::Reader,
+    error::ValidationError,
+    observed::ObservedState,
+    validate::{ResolvedRole, ValidatedCluster},
+    workload::{LiveWorkload, WorkloadRef, has_name},
+};
 
 /// Keys beside `client.json`. Each role has only some of them.
 pub const FLAT_KEYS: [&str; 5] = ["masters", "host", "port", "db", "keyPrefix"];
 
-/// Returns `client.json` for JavaScript programs, and flat keys for all others.
-pub(super) fn files(role: &ResolvedRole) -> serde_json::Result<BTreeMap<String, String>> {
-    let mut files = BTreeMap::from([(CLIENT_FILE.to_owned(), to_text(&role.file)?)]);
-    match &role.file {
+/// `ConfigMaps` of all roles.
+#[derive(Default)]
+pub(super) struct RoleConfigMaps {
+    pub maps: Vec<ConfigMap>,
+    /// `client.json` of each role that agents read.
+    pub agent_files: Vec<(String, String)>,
+    /// Names of those that no agent reads.
+    pub unmounted: Vec<String>,
+    /// Names of those whose role is removed, and that no workload of the resource needs.
+    pub unneeded: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+/// Renders them. `boots` are the boot `ConfigMaps` that the workloads have after this step.
+pub(super) fn render(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    boots: &[&ConfigMap],
+) -> Result<RoleConfigMaps, BuildError> {
+    let name_of = |role: &str| role_config_map(&validated.identity.name, role);
+    let mut rendered = RoleConfigMaps::default();
+    for role in validated.all_roles() {
+        let name = name_of(&role.name);
+        let file = file_of_pods(validated, boots, &role.name, role);
+        rendered.add(validated, observed, &name, &file)?;
+        if validated.role(&role.name).is_some() {
+            rendered
+                .agent_files
+                .push((role.name.clone(), to_text(&file)?));
+        } else {
+            rendered.unmounted.push(name);
+        }
+    }
+
+    for (name, stored) in &observed.config_maps {
+        let is_listed = validated
+            .all_roles()
+            .any(|role| name_of(&role.name) == *name);
+        let (Some(role), Some(stored)) = (name.strip_prefix(&name_of("")), stored_file(stored))
+        else {
+            continue;
+        };
+        if is_listed {
+            continue;
+        }
+        // Without role `default`, nothing says where the data is now.
+        let file = match validated.role(DEFAULT_CONNECTION) {
+            Some(default) => file_of_pods(validated, boots, role, default),
+            None => stored,
+        };
+        rendered.add(validated, observed, name, &file)?;
+        rendered.unmounted.push(name.clone());
+        if !may_be_read(observed, name) {
+            rendered.unneeded.push(name.clone());
+        }
+    }
+    Ok(rendered)
+}
+
+impl RoleConfigMaps {
+    fn add(
+        &mut self,
+        validated: &ValidatedCluster,
+        observed: &ObservedState,
+        name: &str,
+        file: &RoleFile,
+    ) -> Result<(), BuildError> {
+        let mut data = flat_keys(file);
+        let stored = observed.config_maps.get(name);
+        for (workload, key) in required_keys(validated, observed, name) {
+            let value = stored.and_then(|stored| stored.data.as_ref()?.get(key));
+            let Some(value) = value.filter(|_| !flat_keys(file).contains_key(key)) else {
+                continue;
+            };
+            // Releases before 0.7.0 wrote `db` also where a Secret decides it.
+            let is_guess = stored.and_then(stored_file).is_some_and(|before| {
+                !flat_keys(&before).contains_key(key) && servers(&before) == servers(file)
+            });
+            if !is_guess {
+                return Err(BuildError::Refused(dropped_key(workload, name, key)));
+            }
+            data.insert(key.to_owned(), value.clone());
+            self.warnings.push(format!(
+                "{workload} reads key {key} of ConfigMap {name}, whose value {value} may be wrong, \
+                 because a URL in the Secret can name another database: let it read that Secret, \
+                 or write the number into its manifest"
+            ));
+        }
+        data.insert(CLIENT_FILE.to_owned(), to_text(file)?);
+        let map = config_map(&validated.identity, name.to_owned(), data);
+        self.maps.push(map);
+        Ok(())
+    }
+}
+
+fn dropped_key(workload: &WorkloadRef, name: &str, key: &str) -> ValidationError {
+    ValidationError::invalid(
+        "redis",
+        format!(
+            "the edit is not applied, because ConfigMap {name} would lose its key {key}, and no \
+             pod of {workload} could start: first remove that key from its manifest, or revert \
+             the edit"
+        ),
+    )
+}
+
+/// Returns the file of the resource, unless all workloads keep other settings, as with `onRedisChange: Manual`.
+///
+/// One workload with the new settings is enough, because nothing would restart its pods later.
+fn file_of_pods(
+    validated: &ValidatedCluster,
+    boots: &[&ConfigMap],
+    role: &str,
+    wanted: &ResolvedRole,
+) -> RoleFile {
+    let of_boot = |boot: &&ConfigMap| {
+        let own = boot_connections::role_file(boot, role);
+        match validated.app.framework {
+            Framework::Cabloy4 => own,
+            Framework::Vona | Framework::Generic => {
+                own.or_else(|| boot_connections::role_file(boot, DEFAULT_CONNECTION))
+            }
+        }
+    };
+    let files: Vec<_> = boots.iter().map(of_boot).collect();
+    let is_awaited = |file: &Option<RoleFile>| {
+        file.as_ref().is_some_and(|file| {
+            *file != wanted.file
+                && std::mem::discriminant(file) == std::mem::discriminant(&wanted.file)
+        })
+    };
+    match files.first() {
+        Some(Some(kept)) if files.iter().all(is_awaited) => kept.clone(),
+        Some(_) | None => wanted.file.clone(),
+    }
+}
+
+/// Returns whether a workload names the `ConfigMap`, or has pods whose manifest is unknown.
+fn may_be_read(observed: &ObservedState, name: &str) -> bool {
+    observed.workloads.iter().any(|(reference, live)| {
+        live.as_ref().is_none_or(|live| {
+            live.names_config_map(name) || !live.is_observed() || live.is_rolling(reference.kind)
+        })
+    })
+}
+
+/// Returns the flat keys without which the pods of a listed workload do not start.
+fn required_keys<'a>(
+    validated: &'a ValidatedCluster,
+    observed: &'a ObservedState,
+    name: &str,
+) -> Vec<(&'a WorkloadRef, &'a str)> {
+    let mut required = Vec::new();
+    for workload in validated.workloads.iter().map(|listed| &listed.reference) {
+        let refs = observed.live(workload).map(LiveWorkload::config_map_refs);
+        let keys = refs
+            .into_iter()
+            .flatten()
+            .filter(|reference| reference.name == name && !reference.is_optional)
+            .filter_map(|reference| reference.key)
+            .filter(|key| FLAT_KEYS.contains(key));
+        required.extend(keys.map(|key| (workload, key)));
+    }
+    required.sort();
+    required.dedup();
+    required
+}
+
+/// Returns whether the app in this container takes from the `ConfigMap` with this name all in which two servers differ.
+pub(super) fn leads_to(
+    (live, container): (&LiveWorkload, &str),
+    name: &str,
+    (from, to): (&RedisClient, &RedisClient),
+) -> bool {
+    let [before, after] = [from, to].map(|client| flat_keys(&RoleFile::Client(client.clone())));
+    let mut changed = vec!["host", "port", "db"];
+    changed.retain(|key| before.get(*key) != after.get(*key));
+    if from.endpoint != to.endpoint && !after.contains_key("host") {
+        // Only `client.json` has the new address.
+        changed = vec![CLIENT_FILE];
+    }
+
+    let mut refs = live.config_map_refs();
+    let app = live.containers().iter().find(|it| has_name(it, container));
+    refs.retain(|reference| {
+        let is_of_app = match reference.reader {
+            // A worker may run in a second container.
+            Reader::Variable(image) => app.is_some_and(|app| app["image"] == *image),
+            Reader::Volume => true,
+            Reader::Other => false,
+        };
+        reference.name == name && is_of_app
+    });
+    let is_read = |key: &&str| {
+        let mut keys = refs.iter().map(|reference| reference.key);
+        keys.any(|named| named.is_none_or(|named| [*key, CLIENT_FILE].contains(&named)))
+    };
+    !refs.is_empty() && changed.iter().all(is_read)
+}
+
+fn stored_file(map: &ConfigMap) -> Option<RoleFile> {
+    format::read(map.data.as_ref()?.get(CLIENT_FILE)?).ok()
+}
+
+fn servers(file: &RoleFile) -> Vec<String> {
+    file.clients().iter().map(RedisClient::server).collect()
+}
+
+/// Returns the keys for variables. It leaves out what the operator cannot know.
+fn flat_keys(file: &RoleFile) -> BTreeMap<String, String> {
+    let mut keys = BTreeMap::new();
+    match file {
         RoleFile::Masters(masters) => {
             let masters: Vec<_> = masters
                 .iter()
                 .map(|master| master.endpoint.to_string())
                 .collect();
-            files.insert("masters".into(), masters.join(","));
+            keys.insert("masters".into(), masters.join(","));
         }
         RoleFile::Client(client) => {
             if let ClientEndpoint::Known(Endpoint::Server(HostPort { host, port })) =
                 &client.endpoint
             {
-                files.insert("host".into(), host.clone());
-                files.insert("port".into(), port.to_string());
+                keys.insert("host".into(), host.clone());
+                keys.insert("port".into(), port.to_string());
             }
-            files.insert("db".into(), client.db.to_string());
+            // Each address in a Secret may be a URL, whose database counts unless the resource names one.
+            if client.db != 0 || !client.endpoint.is_in_secret() {
+                keys.insert("db".into(), client.db.to_string());
+            }
             if let Some(prefix) = &client.key_prefix {
-                files.insert("keyPrefix".into(), prefix.clone());
+                keys.insert("keyPrefix".into(), prefix.clone());
             }
         }
     }
-    Ok(files)
+    keys
 }

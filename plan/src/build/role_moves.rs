@@ -6,22 +6,27 @@
 //!
 //! Jobs always move in this way. Keys and messages do so only if there can be no switchover.
 
+mod former_servers;
+mod generic;
 mod keys;
 mod notices;
 
-use std::{collections::BTreeMap, mem::discriminant};
+use std::mem::discriminant;
 
 use cabloy_crds::{
     agent_config::{AgentFile, RedisClient},
+    enums::Framework,
     master_sets::unix_time,
-    names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
+    names::{BROADCAST_ROLE, QUEUE_ROLE},
     redis_edit::{Blocks, RoleConnection},
     role_contents::{RoleContents, SUMMER_ROLE},
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
 };
 
+use self::former_servers::former_servers;
+pub use self::generic::unfollowed_roles;
 use self::keys::AppKeys;
-pub(crate) use self::keys::incoming_keys;
+pub(crate) use self::keys::{incoming_keys, key_searches};
 pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
 use super::Switchovers;
@@ -81,6 +86,7 @@ pub(super) fn plan(
         _ => &[],
     };
     let boots = boots(observed);
+    let is_generic = validated.app.framework == Framework::Generic;
 
     let mut open = Vec::new();
     let mut ended = Vec::new();
@@ -90,7 +96,7 @@ pub(super) fn plan(
         .fold(switchovers.state.last_id, u64::max)
         + 1;
     let mut next_id = first_free_id.max(unix_time(observed.at));
-    let keys = AppKeys::new(validated, &boots).without_switchovers(&switchovers);
+    let keys = AppKeys::new(validated, observed, &boots).without_switchovers(&switchovers);
     let mut all_data = jobs_and_messages(validated, &boots, &switchovers);
     if has_agents {
         all_data.extend(keys.roles());
@@ -99,12 +105,21 @@ pub(super) fn plan(
         for mut role_move in moves_to(to, role_data, used, observed, before, &mut next_id) {
             if matches!(role_move.data, MovedData::Keys { .. }) {
                 keys.describe(&mut role_move);
-                if role_move.prefixes().is_empty() {
+                // Roles that share a database need one copy of it.
+                let is_repeated = role_move.copies_database()
+                    && has_database_copy(&open, &role_move.from.server(), &to.server());
+                if role_move.prefixes().is_empty() || is_repeated {
                     continue;
                 }
             }
             if matches!(role_move.data, MovedData::Jobs { .. }) {
                 role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE, observed);
+            }
+            if is_generic {
+                let role = canonical_role(&role_move.role, &role_move.data);
+                let to = named_client(validated, &role_move.role).unwrap_or_else(|| to.clone());
+                role_move.is_followed =
+                    generic::is_followed(validated, observed, role, (&role_move.from, &to));
             }
             if validated
                 .requests
@@ -120,6 +135,9 @@ pub(super) fn plan(
             }
         }
     }
+
+    // `leader.json` has them in this order.
+    open.sort_by_key(RoleMove::copies_database);
 
     let mut former = former_servers(validated, observed, &boots, &open, &ended);
     // A switchover has taken care of the keys of its roles.
@@ -140,7 +158,8 @@ pub(super) fn plan(
         notices.extend(open.iter().filter(is_new).filter_map(start_notice));
         notices.extend(ended.iter().filter_map(|role_move| {
             let is_needed = is_needed(validated, observed, &open, &switchovers, &role_move.from)
-                || has_keys_left(validated, &former, &role_move.from);
+                || has_keys_left(validated, &former, &role_move.from)
+                || (is_generic && !role_move.is_followed);
             end_notice(role_move, progress(observed, role_move), is_needed)
         }));
     }
@@ -150,6 +169,16 @@ pub(super) fn plan(
         former,
         switchovers,
     }
+}
+
+/// Returns the server of a role with the paths that the old server of a move has.
+fn named_client(validated: &ValidatedCluster, role: &str) -> Option<RedisClient> {
+    Some(validated.role(role)?.connections().next()?.client)
+}
+
+fn has_database_copy(moves: &[RoleMove], from: &str, to: &str) -> bool {
+    let mut copies = moves.iter().filter(|open| open.copies_database());
+    copies.any(|copy| copy.from.server() == from && copy.to.server() == to)
 }
 
 fn is_same(one: &RoleMove, other: &RoleMove) -> bool {
@@ -253,6 +282,7 @@ fn moves_to(
             emptied: Vec::new(),
             other_prefixes: Vec::new(),
             ownership: *ownership,
+            is_followed: false,
         });
         *next_id += 1;
     }
@@ -341,86 +371,6 @@ pub fn pods_on_old_server<'a>(
                 .is_some_and(|boot| boots.contains_key(boot))
         })
         .collect()
-}
-
-/// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
-/// been abandoned.
-fn former_servers(
-    validated: &ValidatedCluster,
-    observed: &ObservedState,
-    boots: &Boots,
-    open: &[RoleMove],
-    ended: &[RoleMove],
-) -> Vec<FormerServer> {
-    let file = observed.agent_file.as_ref();
-    let mut former = Vec::new();
-    for role in validated
-        .roles
-        .iter()
-        .filter(|role| ![REDLOCK_ROLE, BROADCAST_ROLE].contains(&&*role.name))
-    {
-        let name = &role.name;
-        let to = role
-            .clients()
-            .iter()
-            .map(RedisClient::server)
-            .collect::<String>();
-        let is_for_role = |known: &&RoleMove| {
-            known.role == *name && !matches!(known.data, MovedData::Messages { .. })
-        };
-
-        // For each server, a later step overrides an earlier one: the stored end, the use by pods, the end of a move.
-        let mut ends: BTreeMap<_, _> = file
-            .iter()
-            .flat_map(|file| &file.operator_state.former_servers)
-            .filter(|server| server.role == *name && server.to == to)
-            .map(|server| (server.from.clone(), server.end))
-            .collect();
-        let moving = file
-            .iter()
-            .flat_map(|file| &file.moves)
-            .filter(is_for_role)
-            .map(|known| (known.from.server(), MoveEnd::NotWanted));
-        let finished = ended
-            .iter()
-            .filter(is_for_role)
-            .map(|finished| (finished.from.server(), end_of(finished, observed)));
-        for used in used_servers(validated, boots, name) {
-            ends.insert(used.client.server(), MoveEnd::NotWanted);
-        }
-        // Keys and jobs of one role end at different times. If either has stayed behind, the other must not hide that.
-        for (from, end) in moving.chain(finished) {
-            let known = ends.entry(from).or_insert(end);
-            if *known != MoveEnd::Abandoned {
-                *known = end;
-            }
-        }
-
-        ends.retain(|from, end| {
-            let mut open = open.iter().filter(is_for_role);
-            let is_open = open.any(|open| open.from.server() == *from);
-            *from != to && (!is_open || *end == MoveEnd::Abandoned)
-        });
-        former.extend(ends.into_iter().map(|(from, end)| FormerServer {
-            role: name.clone(),
-            from,
-            to: to.clone(),
-            end,
-        }));
-    }
-    former
-}
-
-/// Returns how a move has ended.
-fn end_of(role_move: &RoleMove, observed: &ObservedState) -> MoveEnd {
-    let progress = progress(observed, role_move);
-    if role_move.unused && progress.is_none_or(|progress| progress.moved == 0) {
-        MoveEnd::NeverUsed
-    } else if progress.is_some_and(|progress| progress.is_verified(&role_move.data)) {
-        MoveEnd::Verified
-    } else {
-        MoveEnd::Abandoned
-    }
 }
 
 /// Returns whether a move whose old server no pod uses has ended.

@@ -594,7 +594,10 @@ fn agents_and_operator_hash_the_files_alike() {
             texts,
             "\0{}\0{}",
             role.name,
-            data(&role_config_map("mall", &role.name), CLIENT_FILE)
+            data(
+                &cabloy_crds::object_names::role_config_map("mall", &role.name),
+                CLIENT_FILE
+            )
         )
         .unwrap();
     }

@@ -83,8 +83,9 @@ fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unve
             prefix: client.prefix,
             blocks: Blocks::Edit,
             withdrawn: false,
-            is_borrowed: true,
+            is_left: true,
             incoming: Vec::new(),
+            search: None,
         };
         entries.entry(active.location.id.clone()).or_insert(entry);
     }

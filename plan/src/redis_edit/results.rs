@@ -57,6 +57,13 @@ impl<'a> TestResults<'a> {
             .any(ConnectionTest::is_verified)
     }
 
+    /// Returns whether an old server answers, and is not shown to be without keys. `None` if no agent has reported.
+    pub(super) fn may_have_keys(&self, connection: &RoleConnection) -> Option<bool> {
+        let tests = self.tests_of_all_agents(connection);
+        let is_open = |test: &&ConnectionTest| test.is_verified() && !test.is_empty;
+        (!tests.is_empty()).then(|| tests.iter().any(is_open))
+    }
+
     pub(super) fn has_all(&self, connections: &[RoleConnection]) -> bool {
         connections
             .iter()

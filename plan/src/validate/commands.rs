@@ -6,7 +6,7 @@ use cabloy_crds::agent_config::{CommandTarget, Startup, Target};
 use cabloy_crds::enums::{Gate, StartupRun};
 use cabloy_crds::resource::StartupTask;
 
-use super::ValidationError;
+use super::{ValidationError, variables::has_kubernetes_variable};
 
 /// Words that only a shell understands. Without one, the program would get them as arguments.
 const OPERATORS: [&str; 7] = ["&&", "||", "|", ">", ">>", "<", "2>&1"];
@@ -41,20 +41,6 @@ fn mistake(argv: &[String]) -> Option<&'static str> {
     } else {
         None
     }
-}
-
-/// Kubelet replaces `$(NAME)` in the command of a `CronJob`, from which people copy theirs.
-fn has_kubernetes_variable(word: &str) -> bool {
-    word.split("$(")
-        .skip(1)
-        .filter_map(|rest| rest.split_once(')'))
-        .map(|(name, _)| name)
-        .any(|name| {
-            name.starts_with(|first: char| first.is_ascii_uppercase())
-                && name
-                    .bytes()
-                    .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
-        })
 }
 
 /// Marks the commands for which the app waits: those that gate the pod, and those before them. A command that has

@@ -49,7 +49,9 @@ pub(super) fn resolve(
             let channel = format!("broadcast_{app_name}:");
             moved.push(entry(MovedData::Messages { channel }, Ownership::Declared));
         }
-        if wanted == Some(DataMove::Copy) && key_prefix(app, app_name, role).is_none() {
+        // The clients of a framework share their database, and some of them have no role.
+        let needs_prefix = wanted == Some(DataMove::Copy) && app.framework != Framework::Generic;
+        if needs_prefix && key_prefix(app, app_name, role).is_none() {
             errors.push(ValidationError::invalid(
                 format!("redis.roles.{name}.move"),
                 "Copy needs keyPrefix, which tells the keys of this role from others: add it, or \

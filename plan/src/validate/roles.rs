@@ -7,7 +7,7 @@ use cabloy_crds::{
     former::Former,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     redis_edit::{RoleConnection, named_path},
-    resource::{App, Connection, Framework, Redis, Role},
+    resource::{App, CabloyClusterSpec, Connection, Framework, Redis, Role},
     role_contents::{CABLOY4_ROLES, VONA_ROLES},
 };
 
@@ -155,15 +155,26 @@ pub(super) fn resolve(
     roles
 }
 
-/// Returns the roles of Vona whose work role `default` does, with its settings.
-pub(super) fn implied(app: &App, roles: &[ResolvedRole]) -> Vec<ResolvedRole> {
+/// Returns the roles whose work role `default` does, with its settings.
+pub(super) fn implied(spec: &CabloyClusterSpec, roles: &[ResolvedRole]) -> Vec<ResolvedRole> {
     let named = |name: &str| roles.iter().find(|role| role.name == name);
-    let Some(default) = named(DEFAULT_CONNECTION).filter(|_| has_one_connection(app)) else {
+    let Some(default) = named(DEFAULT_CONNECTION) else {
         return Vec::new();
     };
-    VONA_ROLES
+    let implied: &[&str] = if has_one_connection(&spec.app) {
+        VONA_ROLES
+    } else if spec.app.framework == Framework::Generic && spec.queues.is_some() {
+        &[QUEUE_ROLE]
+    } else {
+        &[]
+    };
+    implied
         .iter()
-        .filter(|name| named(name).is_none())
+        .filter(|name| {
+            // Such roles would share a `ConfigMap`.
+            let mut listed = roles.iter();
+            !listed.any(|role| role.name.eq_ignore_ascii_case(name))
+        })
         .map(|name| ResolvedRole {
             name: (*name).to_owned(),
             ..default.clone()

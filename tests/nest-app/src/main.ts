@@ -1,8 +1,11 @@
 import { InjectQueue } from '@nestjs/bullmq';
-import { Controller, HttpCode, Module, Post } from '@nestjs/common';
+import { Controller, Get, HttpCode, Module, Param, Post, Session } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Queue } from 'bullmq';
+import { RedisStore } from 'connect-redis';
+import * as session from 'express-session';
+import Redis from 'ioredis';
 import { Repository } from 'typeorm';
 import { Order } from './data-source';
 import { ShopModule } from './shop.module';
@@ -18,8 +21,24 @@ class OrderController {
   @HttpCode(200)
   async order() {
     const order = await this.orders.save({ cents: 5 });
-    await this.mails.add('receipt', order);
+    await this.mails.add('receipt', order, { delay: 3000 });
     return { code: 0 };
+  }
+
+  /** Returns how many orders have had each number of mails. */
+  @Get('mails')
+  countMails() {
+    return this.orders.query('select cents - 5 as mails, count(*)::int as orders from orders group by 1');
+  }
+
+  @Get('login/:name')
+  login(@Param('name') name: string, @Session() data: { user?: string }) {
+    data.user = name;
+  }
+
+  @Get('user')
+  user(@Session() data: { user?: string }) {
+    return data.user ?? 'nobody';
   }
 }
 
@@ -28,6 +47,8 @@ class AppModule {}
 
 async function bootstrap() {
   const app = await NestFactory.create(AppModule);
+  const store = new RedisStore({ client: new Redis(process.env.SESSION_URL) });
+  app.use(session({ store, secret: 'shop', resave: false, saveUninitialized: false }));
   app.enableShutdownHooks();
   await app.listen(3000);
 }

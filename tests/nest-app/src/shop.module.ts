@@ -3,11 +3,13 @@ import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Order, options } from './data-source';
 
+const { REDIS_HOST: host, REDIS_PORT: port, REDIS_DB: db, REDIS_PASSWORD: password } = process.env;
+
 @Module({
   imports: [
     TypeOrmModule.forRoot(options),
     TypeOrmModule.forFeature([Order]),
-    BullModule.forRoot({ connection: { host: 'redis' } }),
+    BullModule.forRoot({ connection: { host, port: Number(port), db: Number(db), password } }),
     BullModule.registerQueue({ name: 'mails', defaultJobOptions: { removeOnComplete: true } }),
   ],
   exports: [TypeOrmModule, BullModule],

@@ -1,6 +1,8 @@
 //! An app of `NestJS` on a real node: `TypeORM`, `PostgreSQL` and `BullMQ`, through pnpm under tini, without root, with
 //! a read-only root and a memory limit. It has a web Deployment, and a worker without a port.
 
+mod variables;
+
 use std::fs;
 
 use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus};
@@ -46,7 +48,8 @@ fn deployment(name: &str, replicas: u32, more: &Value) -> Value {
 
 fn worker(more: &Value) -> String {
     let mut fields = more.clone();
-    fields["envFrom"] = json!([{"configMapRef": {"name": "settings"}}]);
+    fields["envFrom"] =
+        json!([{"configMapRef": {"name": "settings"}}, {"configMapRef": {"name": "own-redis"}}]);
     deployment(WORKER, 1, &fields).to_string()
 }
 
@@ -68,7 +71,12 @@ async fn deploy(stage: &Testbed) {
     );
     database["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(1);
     let settings = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"NODE_OPTIONS": HEAP}});
+    let own_redis = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own-redis"},
+        "data": {"REDIS_HOST": "redis", "REDIS_PORT": "6379", "REDIS_DB": "0", "SESSION_URL": "redis://redis"},
+    });
     let items = [
+        own_redis,
         database,
         service("db", 5432, 5432),
         service(WEB, 7002, 3000),
@@ -81,6 +89,7 @@ async fn deploy(stage: &Testbed) {
 
     let web = json!({
         "args": ["pnpm", "start"], "env": [{"name": "NODE_OPTIONS", "value": HEAP}],
+        "envFrom": [{"configMapRef": {"name": "own-redis"}}],
         "ports": [{"containerPort": 3000}], "readinessProbe": probe(3000),
     });
     stage.apply(&deployment(WEB, 2, &web).to_string()).await;

@@ -5,7 +5,7 @@
 
 use super::connection_string::{read_address, read_text};
 use super::problem;
-use super::secret_file::read_secret;
+use super::secret_file::{is_padded, read_secret};
 use crate::redis::Server;
 use crate::redis::tls::{Certificates, Tls};
 use cabloy_crds::agent_config::{ClientEndpoint, Endpoint, HostPort, RedisClient, TlsFiles};
@@ -40,6 +40,7 @@ pub(crate) fn read_server(client: &RedisClient, field: &str) -> Result<Server, P
         db: address.effective_db(*db),
         username: read_text(username.as_ref(), field, "username")?.or(address.username),
         password: read_secret(password.as_ref(), field, "password")?.or(address.password),
+        is_password_trimmed: password.as_ref().is_some_and(is_padded),
         sentinel_password: read_secret(sentinel_password, field, "sentinelPassword")?,
         tls: tls.transpose()?,
         endpoint: address.endpoint,

@@ -8,6 +8,16 @@ use cabloy_crds::agent_status::Problem;
 use cabloy_crds::problem::ProblemKind;
 use secrecy::SecretString;
 
+/// Returns whether [`read_secret`] removes white space from the file.
+pub(super) fn is_padded(SecretFile { file }: &SecretFile) -> bool {
+    std::fs::read_to_string(file).is_ok_and(|text| trimmed(&text) != text)
+}
+
+fn trimmed(text: &str) -> &str {
+    // Editors on Windows start a file with a byte order mark.
+    text.trim_start_matches('\u{feff}').trim()
+}
+
 pub(super) fn read_secret(
     secret: Option<&SecretFile>,
     field: &str,
@@ -24,8 +34,7 @@ pub(super) fn read_secret(
         )
     };
     let text = std::fs::read_to_string(file).map_err(|error| missing(error.kind().to_string()))?;
-    // Editors on Windows start a file with a byte order mark.
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let text = trimmed(&text);
     if text.is_empty() {
         Err(missing("the file is empty".to_owned()))
     } else {

@@ -5,13 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use cabloy_crds::enums::Framework;
+use cabloy_crds::names::DEFAULT_CONNECTION;
+use cabloy_crds::role_move::MovedData;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Mover;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
 use crate::roles::transfer::AGENT_INFIX;
-use crate::roles::transfer::keys::has_prefix;
+use crate::roles::transfer::queue_keys::OpenQueues;
 use crate::roles::transfer::server::{Error, OpenServer, command};
 
 /// Number of keys that are read at the same time.
@@ -138,11 +141,32 @@ impl Audit {
 pub(super) enum Subject<'a> {
     /// Start of the queues' keys, and their version.
     Jobs(&'a str, BullMqVersion),
-    /// New server, its hash of the copied keys, and the prefixes of other data.
-    Copies(&'a OpenServer, &'a str, &'a [String]),
+    /// New server, and its hash of the copied keys.
+    Copies(&'a OpenServer, &'a str),
 }
 
 impl Mover {
+    /// Finds the queues of a generic app that no move takes, because the resource can name only one prefix.
+    pub(super) async fn find_other_queues(&mut self, from: &OpenServer) -> Result<(), Error> {
+        let declared = match &self.spec.data {
+            _ if self.spec.unused || self.loaded()?.file.app.framework != Framework::Generic => {
+                return Ok(());
+            }
+            MovedData::Jobs { .. } => self.spec.prefixes(),
+            // It stands in for the role of the queues.
+            MovedData::Keys { .. } if self.spec.role == DEFAULT_CONNECTION => {
+                self.skipped_prefixes()
+            }
+            MovedData::Keys { .. } | MovedData::Messages { .. } => return Ok(()),
+        };
+        let mut search = OpenQueues::default();
+        while !search.step(from, &declared).await? {
+            self.renew_lease().await?;
+        }
+        self.details.other_queues = search.found;
+        Ok(())
+    }
+
     /// Classifies each key that matches one of the patterns.
     pub(super) async fn audit(
         &mut self,
@@ -156,18 +180,18 @@ impl Mover {
             let mut is_last = false;
             while !is_last && audit.blocking_keys() < MAX_FINDINGS {
                 self.renew_lease().await?;
-                let keys;
+                let mut keys;
                 (keys, is_last) = from.scan(&mut scan, pattern).await?;
+                if matches!(subject, Subject::Copies(..)) {
+                    keys = self.keys_to_copy(from, keys).await?;
+                }
                 let classified: Vec<_> = stream::iter(keys)
                     .map(|key| async move {
                         let class = match subject {
                             Subject::Jobs(root, version) => {
                                 classify_queue_key(from, root, version, &key).await
                             }
-                            Subject::Copies(.., others) if has_prefix(&key, others) => {
-                                Ok(KeyClass::Ignorable)
-                            }
-                            Subject::Copies(to, copied, _) => {
+                            Subject::Copies(to, copied) => {
                                 classify_copied_key(from, to, copied, &key).await
                             }
                         };
@@ -192,8 +216,7 @@ async fn classify_copied_key(
     key: &[u8],
 ) -> Result<KeyClass, Error> {
     let exists = command("EXISTS", key);
-    let is_ignorable = String::from_utf8_lossy(key).contains(AGENT_INFIX)
-        || to.query(command("HEXISTS", copied).arg(key)).await?
+    let is_ignorable = to.query(command("HEXISTS", copied).arg(key)).await?
         || to.query(&exists).await?
         || !from.query::<bool>(&exists).await?;
     Ok(if is_ignorable {

@@ -27,6 +27,8 @@ pub(super) struct Route {
     queues: Queues,
     /// Value of the marker key on the new server. `None` until the servers have passed their checks.
     marker: Option<String>,
+    /// Whether the checks count also for jobs that have come since.
+    may_take_jobs: bool,
 }
 
 /// Jobs that `take.lua` has taken.
@@ -52,6 +54,7 @@ impl Mover {
             to: to.clone(),
             queues: Queues::new(prefix, framework),
             marker: None,
+            may_take_jobs: false,
         }
     }
 
@@ -69,8 +72,9 @@ impl Mover {
             let queues = Some(&mut route.queues);
             let ownership = self.check_ownership(&from, &to, queues).await?;
             if let OwnershipCheck::NothingToMove(round) = ownership {
-                return self.remove_marker_if_done(&to, round).await;
+                return self.end_round(&from, &to, round).await;
             }
+            route.may_take_jobs = matches!(ownership, OwnershipCheck::Passed);
             for server in [&to, &from] {
                 check_commands(server, &self.key("scratch")).await?;
             }
@@ -79,6 +83,10 @@ impl Mover {
         }
         let queues = self.read_queues(&from, &mut route.queues).await?;
         self.progress.left = queues.iter().map(|queue| queue.left).sum();
+        if self.progress.left > 0 && !route.may_take_jobs {
+            route.marker = None;
+            return Ok(Round::Idle);
+        }
         let capacity = Capacity::read(&to).await?;
         let mut needed = 0;
         if capacity.has_limit() {
@@ -102,7 +110,7 @@ impl Mover {
             .finder
             .extend(std::mem::take(&mut audit.queues));
         let round = self.conclude(&audit, &from)?;
-        self.remove_marker_if_done(&to, round).await
+        self.end_round(&from, &to, round).await
     }
 
     /// Moves all jobs, except for those that have to wait for a worker or for their parent. Returns whether there were

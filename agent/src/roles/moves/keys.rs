@@ -10,6 +10,7 @@ use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
 use crate::roles::transfer::keys::{Keys, has_prefix, is_agents, printable};
 use crate::roles::transfer::lineage_marker::LineageMarker;
+use crate::roles::transfer::queue_keys::without_queues;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{RETENTION, millis};
 
@@ -63,7 +64,7 @@ impl Mover {
             return Ok(Round::Done);
         }
         if let OwnershipCheck::NothingToMove(round) = self.check_ownership(from, to, None).await? {
-            return self.remove_marker_if_done(to, round).await;
+            return self.end_round(from, to, round).await;
         }
         self.empty_caches(to).await?;
         self.write_originals_marker(from, to).await?;
@@ -88,9 +89,8 @@ impl Mover {
             )));
         }
         let copied = self.key("copied");
-        let skipped = self.skipped_prefixes();
         let audit = self
-            .audit(from, patterns, Subject::Copies(to, &copied, &skipped))
+            .audit(from, patterns, Subject::Copies(to, &copied))
             .await?;
         let round = self.conclude(&audit, from)?;
         if round == Round::Done {
@@ -102,11 +102,25 @@ impl Mover {
                 left => left?,
             }
         }
-        self.remove_marker_if_done(to, round).await
+        self.end_round(from, to, round).await
+    }
+
+    /// Returns those of these keys of the old server that belong to the role.
+    pub(super) async fn keys_to_copy(
+        &self,
+        from: &OpenServer,
+        mut keys: Vec<Vec<u8>>,
+    ) -> Result<Vec<Vec<u8>>, Error> {
+        let skipped = self.skipped_prefixes();
+        keys.retain(|key| !is_agents(key) && !has_prefix(key, &skipped));
+        if self.spec.copies_database() {
+            keys = without_queues(from, keys).await?;
+        }
+        Ok(keys)
     }
 
     /// Returns the prefixes of other data within the copied ones, such as the jobs under the app's `keyPrefix`.
-    fn skipped_prefixes(&self) -> Vec<String> {
+    pub(super) fn skipped_prefixes(&self) -> Vec<String> {
         let copied = self.spec.copied_prefixes();
         let mut others = self.spec.other_prefixes.clone();
         others.retain(|other| !copied.iter().any(|own| own.starts_with(other)));
@@ -150,7 +164,6 @@ impl Mover {
         to: &OpenServer,
         pattern: &str,
     ) -> Result<Option<String>, Error> {
-        let skipped = self.skipped_prefixes();
         let mut uncopied = None;
         let mut scan = Scan::default();
         let mut is_last = false;
@@ -158,7 +171,7 @@ impl Mover {
             self.renew_lease().await?;
             let mut keys;
             (keys, is_last) = from.scan(&mut scan, pattern).await?;
-            keys.retain(|key| !is_agents(key) && !has_prefix(key, &skipped));
+            keys = self.keys_to_copy(from, keys).await?;
             while !keys.is_empty() {
                 self.renew_lease().await?;
                 let read = script(include_str!("read.lua"), &keys[..keys.len().min(BATCH)]);

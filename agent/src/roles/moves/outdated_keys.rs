@@ -6,6 +6,10 @@
 //!
 //! A generic app may ignore an edit, and keep working on the old server. So its keys are listed when it leaves. The
 //! preload leads a framework away, often by a switchover, so those keys are listed when it returns.
+//!
+//! Roles without a prefix can share a database. Its copy has the keys of all of them, so both servers keep outdated keys
+//! of the other one. The list also serves when those roles meet again. But a key may then be gone because a person has
+//! tidied up, so its deletion counts only if it would expire anyway.
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::enums::Framework;
@@ -36,10 +40,14 @@ while count < #KEYS - 1 and spent < BUDGET do
 end
 return {count, big}";
 
-/// Records listed keys as copies. One that is gone would count as deleted by the app, and never be copied.
-const RECORD_AS_COPIES: &str = "for i = 2, #ARGV, 2 do
-  if redis.call('EXISTS', ARGV[i]) == 1 and redis.call('HEXISTS', KEYS[1], ARGV[i]) == 0 then
-    redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 1])
+/// Records listed keys as copies. One that is gone would count as deleted by the app, and never be copied. The second
+/// argument says whether the database is shared. `delete.lua` keeps a copy whose original seems to have expired.
+const RECORD_AS_COPIES: &str = "local is_shared, now = ARGV[2] == '1', clock()
+for i = 3, #ARGV, 2 do
+  local digest, expiry = string.match(ARGV[i + 1], '^(%S+) (%d+)$')
+  local counts = redis.call('EXISTS', ARGV[i]) == 1 or is_shared and tonumber(expiry) > now
+  if counts and redis.call('HEXISTS', KEYS[1], ARGV[i]) == 0 then
+    redis.call('HSET', KEYS[1], ARGV[i], digest .. ' ' .. (is_shared and expiry == '0' and '1' or expiry))
   end
 end
 redis.call('PEXPIRE', KEYS[1], ARGV[1])";
@@ -67,7 +75,7 @@ impl Mover {
                 to.query::<()>(&command("UNLINK", list_key(&prefix)))
                     .await?;
             } else if !may_ignore_edit(&loaded.file) {
-                self.list_keys(to, &prefix).await?;
+                self.list_keys(to, &prefix, None).await?;
             }
             LineageMarker::mark_as_returned(to, &prefix).await?;
         }
@@ -82,32 +90,51 @@ impl Mover {
     ) -> Result<bool, Error> {
         let mut has_outdated_keys = false;
         for prefix in self.spec.copied_prefixes() {
+            let is_shared = self.spec.other_prefixes.iter().any(String::is_empty);
+            let mut servers = vec![(to, from, is_shared)];
+            if self.spec.copies_database() {
+                // Another role may have taken a copy of this database to the new server before.
+                servers.push((from, to, true));
+            }
             let list = list_key(&prefix);
-            if !to.query::<bool>(&command("EXISTS", &list)).await? {
-                continue;
+            for (listed, other, is_shared) in servers {
+                if !listed.query::<bool>(&command("EXISTS", &list)).await? {
+                    continue;
+                }
+                let left = LineageMarker::id_if(listed, &prefix, Presence::Returned).await?;
+                let present = LineageMarker::id_if(other, &prefix, Presence::InUse).await?;
+                if left.is_some() && left == present {
+                    tracing::info!(prefix, "replaces the keys that the app has left");
+                    self.record_as_copies((listed, &list), to, is_shared)
+                        .await?;
+                    has_outdated_keys = true;
+                }
+                listed.query::<()>(&command("UNLINK", &list)).await?;
             }
-            let left = LineageMarker::id_if(to, &prefix, Presence::Returned).await?;
-            let present = LineageMarker::id_if(from, &prefix, Presence::InUse).await?;
-            if left.is_some() && left == present {
-                tracing::info!(prefix, "replaces the keys that the app has left");
-                self.record_as_copies(to, &list).await?;
-                has_outdated_keys = true;
-            }
-            to.query::<()>(&command("UNLINK", list)).await?;
         }
         Ok(has_outdated_keys)
     }
 
-    async fn record_as_copies(&mut self, to: &OpenServer, list: &str) -> Result<(), Error> {
+    async fn record_as_copies(
+        &mut self,
+        (server, list): (&OpenServer, &str),
+        to: &OpenServer,
+        is_shared: bool,
+    ) -> Result<(), Error> {
+        // The empty prefix of another role would keep each key. A key that this role has changed since stays anyway.
+        let mut others = self.spec.other_prefixes.clone();
+        others.retain(|prefix| !prefix.is_empty());
         let mut cursor = 0_u64;
         loop {
             self.renew_lease().await?;
             let mut scan = command("HSCAN", list);
             let mut listed: Vec<(Vec<u8>, Vec<u8>)>;
-            (cursor, listed) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
-            listed.retain(|(key, _)| !has_prefix(key, &self.spec.other_prefixes));
+            (cursor, listed) = server
+                .query(scan.arg(cursor).arg("COUNT").arg(BATCH))
+                .await?;
+            listed.retain(|(key, _)| !has_prefix(key, &others));
             let mut record = script(RECORD_AS_COPIES, &[self.key("copied")]);
-            to.query::<()>(record.arg(millis(RETENTION)).arg(listed))
+            to.query::<()>(record.arg(millis(RETENTION)).arg(is_shared).arg(listed))
                 .await?;
             if cursor == 0 {
                 return Ok(());
@@ -122,18 +149,35 @@ impl Mover {
             let id = LineageMarker::read_or_create(from, &prefix, OF_MOVE).await?;
             LineageMarker::mark_as_in_use(to, &prefix, &id).await?;
             if may_ignore_edit(&loaded.file) {
-                self.list_keys(from, &prefix).await?;
+                // Other roles and apps may go on with the database, and a key without a copy is theirs.
+                let copies = self.spec.copies_database().then_some(to);
+                self.list_keys(from, &prefix, copies).await?;
             }
             LineageMarker::mark_as_left(from, &prefix, &id).await?;
         }
         Ok(())
     }
 
-    async fn list_keys(&mut self, server: &OpenServer, prefix: &str) -> Result<(), Error> {
+    /// Lists the keys with a prefix. With `copies`, lists only those that this move has copied to that server.
+    async fn list_keys(
+        &mut self,
+        server: &OpenServer,
+        prefix: &str,
+        copies: Option<&OpenServer>,
+    ) -> Result<(), Error> {
         let list = list_key(prefix).into_bytes();
         server.query::<()>(&command("UNLINK", &list)).await?;
         let mut found = Keys::new(server, prefix);
         while let Some(mut keys) = found.next().await? {
+            if let Some(copies) = copies {
+                self.renew_lease().await?;
+                let mut read = command("HMGET", self.key("copied"));
+                let digests: Vec<Option<Vec<u8>>> = copies.query(read.arg(&keys)).await?;
+                let pairs = keys.into_iter().zip(digests);
+                keys = pairs
+                    .filter_map(|(key, digest)| digest.and(Some(key)))
+                    .collect();
+            }
             while !keys.is_empty() {
                 self.renew_lease().await?;
                 let batch = std::iter::once(&list).chain(keys.iter().take(BATCH));

@@ -2,7 +2,7 @@
 //!
 //! Two environments of an app have the same keys. If they share a server, a move by one of them would take the jobs of
 //! the other. So a move waits for a person's confirmation while anything suggests a second owner.
-//! It also waits while workers take jobs on the old server: they may be those of an app that ignores the edit.
+//! It also waits while workers take jobs on the old server, and until a generic app is shown to follow the edit.
 //! And it waits while the new server has keys that are not provably ours.
 
 use std::collections::BTreeSet;
@@ -43,6 +43,8 @@ struct Workers {
 pub(super) enum OwnershipCheck {
     /// The data may move.
     Passed,
+    /// Nothing shows that the app has moved, but it has no job to lose.
+    PassedWithoutJobs,
     /// The old server has nothing of this installation, so the round ends with this result.
     NothingToMove(Round),
 }
@@ -59,7 +61,13 @@ impl Mover {
         let Some(installation) = &loaded.file.installation else {
             return Ok(OwnershipCheck::Passed);
         };
+        // The preload leads the workers of a framework to the new server. Nothing does that in a generic app.
+        let needs_proof = loaded.file.app.framework == Framework::Generic && !self.spec.rolling;
         if self.spec.ownership == Ownership::Confirmed {
+            if needs_proof && let Some(queues) = queues {
+                self.read_queues(from, queues).await?;
+                self.require_no_workers(from, queues, None).await?;
+            }
             Arrival::of_move(&self.spec, &loaded.file)
                 .accept(to)
                 .await?;
@@ -123,41 +131,57 @@ impl Mover {
             None
         };
 
-        // The preload leads the workers of a framework to the new server. Nothing does that in a generic app.
-        let may_keep_workers = loaded.file.app.framework == Framework::Generic
-            && self.progress.left > 0
-            && queues.is_some();
-        let doubt = match doubt {
-            None if may_keep_workers && list_clients(from).await?.is_empty() => {
-                let reason = format!("{address} refuses CLIENT LIST, so its workers are unknown");
-                Some((Doubt::HiddenClients, reason))
+        let lacks_proof = match &queues {
+            Some(queues) if needs_proof && !self.spec.is_followed => {
+                workers_of(to, queues).await?.is_empty()
             }
-            doubt => doubt,
+            Some(_) | None => false,
         };
-
+        let mut doubt = doubt;
+        if lacks_proof && self.progress.left > 0 {
+            let reason = format!("nothing shows that the app takes jobs on {}", to.address());
+            doubt = with_reason(doubt, Doubt::NotFollowed, reason);
+        }
         let arrival = Arrival::of_move(&self.spec, &loaded.file);
-        let doubt = with_foreign_keys(doubt, arrival.objection(from, to).await?);
+        if let Some(reason) = arrival.objection(from, to).await? {
+            doubt = with_reason(doubt, Doubt::SharedNewServer, reason);
+        }
 
-        // Workers outrank each other doubt, because a confirmation would skip this search too.
+        // Workers outrank each other doubt, because no confirmation should skip them.
         if !self.spec.rolling
             && let Some(queues) = queues
-            && let Some(Workers {
-                evidence,
-                addresses,
-            }) = self.find_workers(from, queues).await?
         {
-            let workers = format!("workers still take jobs on {address}: {evidence}");
-            let reason = match doubt {
-                Some((_, other)) => format!("{other}, and {workers}"),
-                None => workers,
-            };
-            let doubt = Doubt::ActiveWorkers { addresses };
-            return Err(Error::OwnershipUnclear(doubt, reason));
+            let other = doubt.as_ref().map(|(_, reason)| reason.as_str());
+            self.require_no_workers(from, queues, other).await?;
         }
         match doubt {
             Some((doubt, reason)) => Err(Error::OwnershipUnclear(doubt, reason)),
+            None if lacks_proof => Ok(OwnershipCheck::PassedWithoutJobs),
             None => Ok(OwnershipCheck::Passed),
         }
+    }
+
+    /// Fails while the old server has workers. The error begins with `other`, a further reason to wait.
+    async fn require_no_workers(
+        &mut self,
+        from: &OpenServer,
+        queues: &Queues,
+        other: Option<&str>,
+    ) -> Result<(), Error> {
+        let Some(Workers {
+            evidence,
+            addresses,
+        }) = self.find_workers(from, queues).await?
+        else {
+            return Ok(());
+        };
+        let workers = format!("workers still take jobs on {}: {evidence}", from.address());
+        let reason = match other {
+            Some(other) => format!("{other}, and {workers}"),
+            None => workers,
+        };
+        let doubt = Doubt::ActiveWorkers { addresses };
+        Err(Error::OwnershipUnclear(doubt, reason))
     }
 
     /// Searches for workers on the old server. Call it only after the rollout, when ours should have left.
@@ -175,11 +199,7 @@ impl Mover {
             .saturating_sub(QUIET_MS)
             .max(*self.watched_since.get_or_insert(now));
         let root = &queues.root;
-        let clients = list_clients(from).await?;
-        let connected: BTreeSet<_> = clients
-            .lines()
-            .filter_map(|line| worker_address(line, root, from.master.db))
-            .collect();
+        let connected = workers_of(from, queues).await?;
         if let Some(first) = connected.first() {
             let addresses: BTreeSet<_> = connected
                 .iter()
@@ -216,23 +236,26 @@ impl Mover {
     }
 }
 
-/// Adds the objection to keys on the new server. A confirmation answers all doubts, so the person must see it too.
-fn with_foreign_keys(
-    doubt: Option<(Doubt, String)>,
-    objection: Option<String>,
+/// Adds a further doubt. A confirmation answers all of them, so the person must see each reason.
+fn with_reason(
+    known: Option<(Doubt, String)>,
+    doubt: Doubt,
+    reason: String,
 ) -> Option<(Doubt, String)> {
-    match (doubt, objection) {
-        (None, Some(foreign)) => Some((Doubt::SharedNewServer, foreign)),
-        (Some((doubt, reason)), Some(foreign)) if doubt != Doubt::SharedNewServer => {
-            Some((doubt, format!("{reason}, and {foreign}")))
-        }
-        (doubt, _) => doubt,
+    match known {
+        None => Some((doubt, reason)),
+        Some((first, before)) if first != doubt => Some((first, format!("{before}, and {reason}"))),
+        same => same,
     }
 }
 
-/// Returns an empty text if the server refuses that. Otherwise it has at least the agent.
-async fn list_clients(server: &OpenServer) -> Result<String, Error> {
-    if_allowed(server, &command("CLIENT", "LIST")).await
+/// Returns the addresses of the workers of these queues. There are none if the server does not list its clients.
+async fn workers_of(server: &OpenServer, queues: &Queues) -> Result<BTreeSet<String>, Error> {
+    let clients: String = if_allowed(server, &command("CLIENT", "LIST")).await?;
+    let addresses = clients
+        .lines()
+        .filter_map(|line| worker_address(line, &queues.root, server.master.db));
+    Ok(addresses.map(str::to_owned).collect())
 }
 
 /// Returns the answer, or an empty one if the server does not offer the command to this user.

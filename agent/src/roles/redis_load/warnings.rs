@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{BOOT_DIR, QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::QueueCounts;
 use cabloy_crds::redis_load::{AdvisedEdit, OTHER, ServerLoad, UNKNOWN, percent};
@@ -106,9 +106,9 @@ impl App {
             let data = if self.knows_queues && role == self.queue_role {
                 "Only its jobs move there, after the rollout"
             } else {
-                "Without a keyPrefix, it starts empty there"
+                "Without keyPrefix or move: Copy, it starts empty there"
             };
-            format!("First let the app read the role's settings from {BOOT_DIR}. {data}")
+            format!("First let the app read that role's ConfigMap. {data}")
         } else {
             format!("Its {} {}", contents.name(), contents.transfer().effect())
         };
@@ -273,11 +273,8 @@ fn eviction_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
     let policy = eviction_policy(load)?;
     // The election reports the policy of its own servers.
     let is_at_risk = |role: &&str| {
-        *role != app.queue_role
-            && matches!(
-                app.contents(role),
-                RoleContents::SignIns | RoleContents::Sockets
-            )
+        let contents = app.contents(role);
+        *role != app.queue_role && contents != RoleContents::Locks && !contents.may_be_lost()
     };
     let mut persistent = Vec::new();
     if has_role(load, &app.queue_role) {

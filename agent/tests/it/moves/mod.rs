@@ -4,6 +4,7 @@ mod copies;
 mod evidence;
 mod failover;
 mod foreign_keys;
+mod generic;
 mod native_results;
 mod plain_rollouts;
 mod property;

@@ -167,25 +167,6 @@ async fn jobs_wait_without_an_offer_to_confirm_until_the_apps_workers_follow_the
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_jobs_of_a_generic_app_wait_while_the_old_server_hides_its_workers() {
-    let world = World::new("generic", jobs());
-    let mut app = App::start("vona", &world.old).await;
-    app.tell(json!({"add": ["later", {"delay": 3_600_000}]}))
-        .await;
-    drop(app);
-    let set_rule = |rule: &str| world.old.run::<()>(&["ACL", "SETUSER", "default", rule]);
-    set_rule("-client");
-    install(&world.stage, "own", &world.new);
-    world.edit(false);
-    let agent = world.stage.agent("a").start();
-    let details = refused(&agent, "CLIENT LIST").await.details.unwrap();
-    assert_eq!(details.doubt, Some(Doubt::HiddenClients));
-
-    set_rule("+client|list");
-    assert_eq!(world.done(&agent).await.moved, 1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn two_installations_with_one_name_keep_their_runs_and_histories_apart() {
     let live = Stage::new(1);
     let copy = Stage::new(1);

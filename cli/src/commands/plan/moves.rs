@@ -4,13 +4,13 @@ use cabloy_crds::{
     agent_config::RedisClient,
     enums::Framework,
     names::{BOOT_DIR, REDLOCK_ROLE},
-    object_names::SKIP_REDIS_TEST,
+    object_names::{SKIP_REDIS_TEST, role_config_map},
     redis_edit::secret_name,
     role_contents::{RoleContents, Transfer},
     role_move::{MovedData, Ownership, RoleMove},
     switchover::{SwitchedClient, Switchover},
 };
-use cabloy_plan::{ObservedState, RoleMoves, ValidatedCluster, edit_id};
+use cabloy_plan::{ObservedState, RoleMoves, ValidatedCluster, edit_id, unfollowed_roles};
 
 use super::report::{Row, Section};
 
@@ -21,7 +21,7 @@ pub(super) fn rows(
     observed: &ObservedState,
     moves: &RoleMoves,
 ) -> Vec<Row> {
-    let warning = generic_app_warning(planned, moves);
+    let warning = unfollowed_warning(planned, &unfollowed_roles(planned, observed));
     let hint = before.and_then(|before| test_hint(before, planned));
     describe(planned, observed, moves)
         .into_iter()
@@ -184,6 +184,10 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
             )
         }
         MovedData::Jobs { prefix } => format!("jobs {prefix}:* move from {from} to {to}"),
+        MovedData::Keys { .. } if open.copies_database() => format!(
+            "all keys are copied from {from} to {to}, except queues of BullMQ and the prefixes of \
+             other roles"
+        ),
         MovedData::Keys { patterns } => {
             let mut parts = Vec::new();
             if !patterns.is_empty() {
@@ -202,13 +206,16 @@ fn describe_move(open: &RoleMove, has_agents: bool) -> String {
     }
 }
 
-/// Returns a warning if the edit relies on an app that the operator cannot configure.
-fn generic_app_warning(planned: &ValidatedCluster, moves: &RoleMoves) -> Option<String> {
-    let changes_server = !moves.switchovers.inexact.is_empty() || !moves.open.is_empty();
-    (planned.app.framework == Framework::Generic && changes_server).then(|| {
+/// Returns a warning about the roles whose new server the manifests of a generic app do not read.
+fn unfollowed_warning(planned: &ValidatedCluster, roles: &[String]) -> Option<String> {
+    let name_of = |role: &String| role_config_map(&planned.identity.name, role);
+    let names: Vec<_> = roles.iter().map(name_of).collect();
+    (!names.is_empty()).then(|| {
         format!(
-            "a generic app must read its Redis settings from the files in {BOOT_DIR}: deploy that \
-             before this edit. Otherwise it keeps the old server, and a move of its jobs waits"
+            "not each workload reads host, port and db from ConfigMap {}: deploy that before this \
+             edit, unless the app reads the files in {BOOT_DIR}. Otherwise it keeps the old \
+             server, and a move of its jobs waits",
+            names.join(", ")
         )
     })
 }
@@ -244,23 +251,11 @@ mod tests {
     use crate::fixtures::{now, shop};
 
     #[test]
-    fn a_generic_app_is_told_to_read_the_files_before_its_server_changes() {
-        let client = |host: &str| json!({ "host": host, "port": 6379, "db": 0 });
-        let open = json!({
-            "id": 7, "role": "queue", "data": { "jobs": { "prefix": "bull" } },
-            "from": client("old"), "to": client("new"),
-        });
-        let moves = RoleMoves {
-            open: vec![serde_json::from_value(open).unwrap()],
-            ..RoleMoves::default()
-        };
-        let mut planned = validated(&shop(&json!({})), now()).unwrap();
-        assert_eq!(generic_app_warning(&planned, &moves), None);
-
-        planned.app.framework = Framework::Generic;
-        assert_eq!(generic_app_warning(&planned, &RoleMoves::default()), None);
-        let warning = generic_app_warning(&planned, &moves).unwrap();
-        assert!(warning.contains(BOOT_DIR), "{warning}");
+    fn a_generic_app_is_told_which_config_map_to_read_before_its_server_changes() {
+        let planned = validated(&shop(&json!({})), now()).unwrap();
+        assert_eq!(unfollowed_warning(&planned, &[]), None);
+        let warning = unfollowed_warning(&planned, &["queue".to_owned()]).unwrap();
+        assert!(warning.contains("ConfigMap shop-redis-queue:"), "{warning}");
         assert!(warning.contains("before this edit"), "{warning}");
     }
 

@@ -5,10 +5,11 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::{
-    names::CLIENT_FILE,
+    names::{BOOT_FILE, CLIENT_FILE},
     object_names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
+    resource::WorkloadKind,
 };
-use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, ObservedState, WorkloadRef};
+use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, LiveWorkload, ObservedState, WorkloadRef};
 use k8s_openapi::api::{
     apps::v1::{ControllerRevision, ReplicaSet},
     core::v1::ConfigMap,
@@ -22,7 +23,7 @@ use serde_json::{Value, json};
 
 use super::{Error, WorkloadOutcome, log_refusal};
 use crate::api_error::refusal;
-use crate::controller::dereference::revisions;
+use crate::controller::dereference::{revisions, workload_api};
 use crate::logging;
 
 /// Result of writing `ConfigMaps`.
@@ -153,9 +154,16 @@ fn has_key(map: &ConfigMap, key: &str) -> bool {
     map.data.as_ref().is_some_and(|data| data.contains_key(key))
 }
 
+/// Returns whether the `ConfigMap` is that of a role.
+#[must_use]
+pub fn is_of_role(map: &ConfigMap) -> bool {
+    // A boot `ConfigMap` has this key for a role called `client`.
+    has_key(map, CLIENT_FILE) && !has_key(map, BOOT_FILE)
+}
+
 /// Returns the keys that the operator may have written earlier, and that must go. Keys that people have added stay.
 fn unwanted_keys(wanted: &ConfigMap) -> impl Iterator<Item = &'static str> {
-    let is_role = has_key(wanted, CLIENT_FILE);
+    let is_role = is_of_role(wanted);
     FLAT_KEYS
         .into_iter()
         .filter(move |key| is_role && !has_key(wanted, key))
@@ -258,7 +266,15 @@ pub(super) async fn delete_unneeded(
         .partition(|name| name.starts_with(&boot_prefix));
     let mut deleted = 0;
     for name in others {
-        deleted += usize::from(delete(client, identity, name).await?);
+        let is_role = observed.config_maps.get(name).is_some_and(is_of_role);
+        if is_role && is_named_in_namespace(client, identity, name).await? {
+            tracing::debug!(
+                config_map = name,
+                "keeps the ConfigMap: a workload names it"
+            );
+        } else {
+            deleted += usize::from(delete(client, identity, name).await?);
+        }
     }
 
     // A rollback can bring back the boot ConfigMap of any revision, so those need more checks.
@@ -302,6 +318,33 @@ pub(super) async fn delete_unneeded(
         }
     }
     Ok(deleted)
+}
+
+/// Returns whether any workload names a `ConfigMap`, also one that the resource does not list.
+async fn is_named_in_namespace(
+    client: &Client,
+    identity: &ClusterRef,
+    name: &str,
+) -> Result<bool, Error> {
+    for kind in [
+        WorkloadKind::Deployment,
+        WorkloadKind::StatefulSet,
+        WorkloadKind::DaemonSet,
+    ] {
+        let any = WorkloadRef {
+            kind,
+            name: String::new(),
+        };
+        let listed = workload_api(client, &identity.namespace, &any)
+            .list(&ListParams::default())
+            .await
+            .map_err(|source| Error::ListWorkloads(Box::new(source)))?;
+        let mut workloads = listed.into_iter().map(|object| LiveWorkload(object.data));
+        if workloads.any(|live| live.names_config_map(name)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the names of the boot `ConfigMaps` that revisions use. Reads them from the API server, not from the store.

@@ -1,5 +1,7 @@
 //! Reports the test of an edit of Redis.
 
+use std::collections::BTreeMap;
+
 use cabloy_crds::{object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks};
 use cabloy_plan::ValidatedCluster;
 use jiff::{SignedDuration, Timestamp};
@@ -24,10 +26,13 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
         return Some(Finding::new(ProblemKind::RedisNotChecked, message));
     }
     let test = edit.state.test.as_ref()?;
+    if test.failure.is_none() && !test.undecided.is_empty() {
+        return Some(question(&test.undecided, validated));
+    }
     let mut open = edit
         .unverified
         .iter()
-        .filter(|entry| !entry.withdrawn && !entry.is_borrowed);
+        .filter(|entry| !entry.withdrawn && !entry.is_left);
     let mut roles: Vec<_> = open
         .clone()
         .map(|entry| entry.connection.role.as_str())
@@ -75,4 +80,25 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
         test.id
     );
     Some(Finding::new(kind, message))
+}
+
+/// Asks what shall happen to the keys of these roles, which are on these servers.
+fn question(undecided: &BTreeMap<String, String>, validated: &ValidatedCluster) -> Finding {
+    let mut causes = Vec::new();
+    let mut fields = Vec::new();
+    for (role, server) in undecided {
+        causes.push(format!("the keys of role {role} would stay on {server}"));
+        fields.push(format!("redis.roles.{role}.move"));
+    }
+    let mut message = format!(
+        "{}, so pods keep the old settings: write Copy in {} to take them along, or None to leave \
+         them",
+        causes.join(", and "),
+        fields.join(" and ")
+    );
+    let mut queues = validated.queues.iter();
+    if queues.any(|queues| undecided.contains_key(&queues.role)) {
+        message += ". None leaves the jobs too, unless you list role queue";
+    }
+    Finding::new(ProblemKind::MoveUndecided, message)
 }

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use cabloy_crds::{
     enums::Framework,
-    names::BOOT_DIR,
-    object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE},
+    names::QUEUE_ROLE,
+    object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE, role_config_map},
     problem::{ConditionStatus, ConditionType, ProblemKind},
     resource::{DataMove, RedlockMoveStatus, RoleMoveStatus},
     role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, RoleMove},
@@ -66,6 +66,7 @@ fn report(
         emptied: _,
         other_prefixes: _,
         ownership: _,
+        is_followed: _,
     } = role_move;
     let details = progress
         .and_then(|progress| progress.details.clone())
@@ -141,9 +142,8 @@ fn explain(
     let abandon =
         format!("to leave them on {from}, abandon the move: {annotate} {ABANDON_MOVE}={request}");
     let follow_or_revert = if validated.app.framework == Framework::Generic {
-        format!(
-            "let the app read its Redis settings from the files in {BOOT_DIR}, or revert the edit"
-        )
+        let config_map = role_config_map(&validated.identity.name, QUEUE_ROLE);
+        format!("let each workload read its server from ConfigMap {config_map}, or revert the edit")
     } else {
         "list each of its Deployments in workloads, or revert the edit".to_owned()
     };
@@ -168,10 +168,9 @@ fn explain(
         }
         Some(Doubt::UndeclaredPrefix) => "if they are this app's, write that field".to_owned(),
         _ if may_keep_workers => "wait for the end of the rollout".to_owned(),
-        Some(Doubt::HiddenClients) => format!(
-            "allow +client|list there; or, only if the app reads its Redis settings from the \
-             files in {BOOT_DIR}, {confirm}"
-        ),
+        Some(Doubt::NotFollowed) => {
+            format!("{follow_or_revert}; if the app has the new server in another way, {confirm}")
+        }
         Some(Doubt::UnusedServer) => format!("if they are this app's, {confirm}"),
         Some(Doubt::SharedOldServer) => {
             format!("a move would take its data too: only if all of it is this app's, {confirm}")
@@ -248,7 +247,17 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
         return;
     };
     let mut roles = BTreeMap::<_, Vec<_>>::new();
-    for server in &moves.former {
+    let (with_queues, others): (Vec<_>, Vec<_>) = moves
+        .former
+        .iter()
+        .partition(|server| !server.other_queues.is_empty());
+    let others = others.into_iter().chain(
+        with_queues
+            .iter()
+            .copied()
+            .filter(|server| server.end != MoveEnd::Verified),
+    );
+    for server in others {
         let is_asked_for = asks_for_no_move(validated, &server.role);
         let is_asked_for = server.end == MoveEnd::NotWanted && is_asked_for;
         roles
@@ -268,6 +277,9 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
             MoveEnd::NotWanted if validated.agent.is_none() => {
                 format!("data stays on {from}, because pods have no agent")
             }
+            MoveEnd::NotWanted if validated.app.framework == Framework::Generic => format!(
+                "its keys, if any, stay on {from}, because it has neither keyPrefix nor move: Copy"
+            ),
             MoveEnd::NotWanted => format!(
                 "data stays on {from}, because agents copy only keys with a known prefix, and no \
                  counters of limiters"
@@ -283,6 +295,7 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     let parts: Vec<_> = finished
         .map(FinishedSwitchover::summary)
         .chain(given_up.map(|given_up| given_up.summary.clone()))
+        .chain(with_queues.iter().copied().map(describe_other_queues))
         .chain(parts)
         .collect();
     if validated.redis_edit.is_held() {
@@ -303,6 +316,16 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     }
 }
 
+fn describe_other_queues(server: &FormerServer) -> String {
+    let FormerServer { role, from, .. } = server;
+    let queues: Vec<_> = server.other_queues.iter().map(String::as_str).collect();
+    format!(
+        "role {role}: open jobs stay on {from}, because queues.prefix does not name their queues, \
+         such as {}: if they are this app's, let a worker finish them there",
+        queues.join(", ")
+    )
+}
+
 /// Returns whether an old server may have data that the new one never got.
 fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
     let is_partial = |finished: &FinishedSwitchover| {
@@ -316,7 +339,7 @@ fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
     };
     let keeps_data = |server: &FormerServer| match server.end {
         MoveEnd::Abandoned | MoveEnd::NotWanted => true,
-        MoveEnd::Verified | MoveEnd::NeverUsed => false,
+        MoveEnd::Verified | MoveEnd::NeverUsed => !server.other_queues.is_empty(),
     };
     let switchovers = &moves.switchovers.state;
     switchovers.finished.iter().any(is_partial)

@@ -74,6 +74,7 @@ fn applied(outcome: WorkloadOutcome) -> Applied {
         workloads: vec![(reference, outcome)],
         released: Vec::new(),
         unwritten: Vec::new(),
+        warnings: Vec::new(),
         signing_secret_error: None,
         moves: RoleMoves::default(),
         writes: 0,

@@ -121,8 +121,9 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
             ProblemKind::RemovedByDeploy,
             format!(
                 "{reference}: the last deploy removed injected fields, so pods may have \
-                 started without them: remove the empty key {list} from its manifest, or use \
-                 server-side apply"
+                 started without them. That happens once if a deploy removes the last item of \
+                 {list}, and each time if the manifest has an empty key {list}: remove such a \
+                 key, or use server-side apply"
             ),
         ),
         WorkloadNotice::NotGuaranteed => (

@@ -68,7 +68,7 @@ fn patch(validated: &ValidatedCluster, mut kept: BTreeMap<&str, &KeptClient>) ->
             .expand()
             .connections
             .remove(DEFAULT_CONNECTION);
-        if redis.host.is_none() {
+        if !redis.has_short_form() {
             patch["connections"][DEFAULT_CONNECTION] = replacing(&json!(stored), common);
         } else if is_sentinel && !common.is_same_server {
             // The short form has no sentinels.
@@ -100,7 +100,7 @@ fn patch(validated: &ValidatedCluster, mut kept: BTreeMap<&str, &KeptClient>) ->
             role = json!({});
             let masters = redis.roles[name].connections.iter().flatten();
             for master in masters.take(1) {
-                if master == DEFAULT_CONNECTION && redis.host.is_some() {
+                if master == DEFAULT_CONNECTION && redis.has_short_form() {
                     patch["db"] = json!(kept.client.db);
                 } else {
                     patch["connections"][master]["db"] = json!(kept.client.db);

@@ -15,44 +15,6 @@ metadata:
   labels:
     app.kubernetes.io/managed-by: cabloy-operator
     cabloy.io/cluster: mall
-  name: mall-redis-default
-  namespace: prod
----
-apiVersion: v1
-data:
-  client.json: |
-    [
-      {
-        "host": "redis",
-        "port": 6379,
-        "db": 0
-      }
-    ]
-  masters: redis:6379
-kind: ConfigMap
-metadata:
-  labels:
-    app.kubernetes.io/managed-by: cabloy-operator
-    cabloy.io/cluster: mall
-  name: mall-redis-redlock
-  namespace: prod
----
-apiVersion: v1
-data:
-  client.json: |
-    {
-      "host": "redis",
-      "port": 6379,
-      "db": 0
-    }
-  db: '0'
-  host: redis
-  port: '6379'
-kind: ConfigMap
-metadata:
-  labels:
-    app.kubernetes.io/managed-by: cabloy-operator
-    cabloy.io/cluster: mall
   name: mall-redis-broadcast
   namespace: prod
 ---
@@ -73,6 +35,25 @@ metadata:
     app.kubernetes.io/managed-by: cabloy-operator
     cabloy.io/cluster: mall
   name: mall-redis-cache
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    {
+      "host": "redis",
+      "port": 6379,
+      "db": 0
+    }
+  db: '0'
+  host: redis
+  port: '6379'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-default
   namespace: prod
 ---
 apiVersion: v1
@@ -149,6 +130,25 @@ metadata:
     app.kubernetes.io/managed-by: cabloy-operator
     cabloy.io/cluster: mall
   name: mall-redis-queue
+  namespace: prod
+---
+apiVersion: v1
+data:
+  client.json: |
+    [
+      {
+        "host": "redis",
+        "port": 6379,
+        "db": 0
+      }
+    ]
+  masters: redis:6379
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: cabloy-operator
+    cabloy.io/cluster: mall
+  name: mall-redis-redlock
   namespace: prod
 ---
 apiVersion: v1

@@ -2,20 +2,20 @@
 //!
 //! A move of keys does what a switchover would have done, as far as a prefix is known. It leaves out locks and the
 //! counters of limiters, because a copy that lags behind would block the app. The test of an edit asks for the same
-//! prefixes.
+//! prefixes. In a generic app, a role without `keyPrefix` has the empty prefix: all keys that belong to nothing else.
 
 use cabloy_crds::{
     agent_config::RedisClient,
     enums::Framework,
     names::{DEFAULT_CONNECTION, KEY_PREFIX},
-    redis_edit::{IncomingKeys, RoleConnection},
+    redis_edit::{EditTest, IncomingKeys, KeySearch, RoleConnection},
     resource::DataMove,
     role_contents::{RoleContents, SUMMER_ROLE, usual_prefix},
     role_move::{MovedData, Ownership, RoleMove},
-    switchover::{Location, NamedClient, NamedClients, SwitchoverState},
+    switchover::{NamedClient, SwitchoverState},
 };
 
-use super::{Boots, UsedServer, boots, used_servers};
+use super::{Boots, UsedServer, boots, generic, used_servers};
 use crate::{
     build::{Switchovers, client_keys::switched_client, wanted_clients},
     observed::ObservedState,
@@ -31,6 +31,8 @@ struct ClientKeys {
     prefix: String,
     is_copied: bool,
     is_emptied: bool,
+    /// Field `move` of its role.
+    written: Option<DataMove>,
     /// Servers that have these keys, or that pods will use for them.
     used: Vec<UsedServer>,
 }
@@ -52,10 +54,19 @@ pub(super) struct AppKeys<'a> {
 }
 
 impl<'a> AppKeys<'a> {
-    pub(super) fn new(validated: &'a ValidatedCluster, boots: &Boots) -> Self {
-        let clients = named_clients(validated)
+    pub(super) fn new(
+        validated: &'a ValidatedCluster,
+        observed: &ObservedState,
+        boots: &Boots,
+    ) -> Self {
+        let named = if validated.app.framework == Framework::Generic {
+            generic::clients(validated, observed, boots)
+        } else {
+            wanted_clients(validated)
+        };
+        let clients = named
             .iter()
-            .filter_map(|(name, client)| client_keys(validated, boots, name, client))
+            .filter_map(|(name, client)| client_keys(validated, observed, boots, name, client))
             .collect();
         Self { validated, clients }
     }
@@ -98,7 +109,8 @@ impl<'a> AppKeys<'a> {
     /// Writes into a move which keys it copies and empties. It keeps them when no pod names its old server any more.
     pub(super) fn describe(&self, open: &mut RoleMove) {
         let from = open.from.server();
-        if open.prefixes().is_empty() {
+        let is_new = open.prefixes().is_empty();
+        if is_new {
             let mut copied = Vec::new();
             for client in &self.clients {
                 if client.role != open.role || !client.comes_from(&from) {
@@ -124,20 +136,23 @@ impl<'a> AppKeys<'a> {
             }
         }
 
-        let written = self.validated.spec.redis.roles.get(&open.role);
-        open.is_optional = written.and_then(|role| role.data_move) != Some(DataMove::Copy);
+        let mut of_role = self.clients.iter().filter(|it| it.role == open.role);
+        open.is_optional = !of_role.any(|client| client.written == Some(DataMove::Copy));
         let to = open.to.server();
         let is_shared = |cache: &String| {
             let others = self.clients.iter().filter(|other| !other.is_emptied);
             others
-                .filter(|other| other.to.server() == to)
+                .filter(|other| other.to.server() == to && !other.prefix.is_empty())
                 .filter(|other| other.role != open.role || other.prefix != *cache)
                 .map(|other| other.prefix.clone())
                 .chain(self.reserved_prefixes())
                 .any(|other| overlap(cache, &other))
         };
         open.emptied.retain(|cache| !is_shared(cache));
-        open.other_prefixes = self.other_prefixes(&open.role, &open.prefixes(), &from, &to);
+        let mut others = self.other_prefixes(&open.role, &open.prefixes(), &from, &to);
+        // After the rollout, a role that has come along looks like one that was there before.
+        others.retain(|other| is_new || !other.is_empty() || open.other_prefixes.contains(other));
+        open.other_prefixes = others;
     }
 
     /// Returns the prefixes of other data within `prefixes`, and those around them that the server `to` has already.
@@ -151,13 +166,17 @@ impl<'a> AppKeys<'a> {
             .clients
             .iter()
             .filter(|other| other.role != role)
+            // A role without a prefix has no claim to the keys of one that has a prefix.
+            .filter(|other| !other.prefix.is_empty() || prefixes.contains(&other.prefix))
             .filter(|other| {
                 let is_there = other.to.server() == to && !other.comes_from(from);
                 is_within(&other.prefix) || (is_there && overlaps(&other.prefix))
             })
             .map(|other| other.prefix.clone());
         let reserved = self.reserved_prefixes().filter(|other| overlaps(other));
-        of_clients.chain(reserved).collect()
+        let mut others: Vec<_> = of_clients.chain(reserved).collect();
+        others.dedup();
+        others
     }
 
     /// Returns the prefixes of the jobs and of the election. Both have their own way to move.
@@ -172,6 +191,7 @@ pub(crate) fn incoming_keys(
     wanted: &ValidatedCluster,
     observed: &ObservedState,
     connection: &RoleConnection,
+    test: &EditTest,
 ) -> Vec<IncomingKeys> {
     let boots = boots(observed);
     let to = connection.client.server();
@@ -186,9 +206,12 @@ pub(crate) fn incoming_keys(
         first.map(|used| used.client.clone())
     };
 
-    let keys = AppKeys::new(wanted, &boots);
+    let keys = AppKeys::new(wanted, observed, &boots);
     let mut incoming: Vec<IncomingKeys> = Vec::new();
-    for client in keys.clients.iter().filter(|client| client.is_changed()) {
+    // The answer to a question starts no new test.
+    let may_come =
+        |client: &&ClientKeys| client.is_changed() || test.undecided.contains_key(&client.role);
+    for client in keys.clients.iter().filter(may_come) {
         // The caches of CabloyJS 4 have no role, and so the first role on their server tests them.
         let tested_by = wanted.connections().into_iter().find(|other| {
             let has_role = wanted.role(&client.role).is_some();
@@ -234,31 +257,62 @@ pub(crate) fn incoming_keys(
     incoming
 }
 
-/// A generic app has one client for each role.
-fn named_clients(validated: &ValidatedCluster) -> NamedClients {
-    if validated.app.framework != Framework::Generic {
-        return wanted_clients(validated);
-    }
-    let named = |RoleConnection { role, client }| {
-        let named = NamedClient {
-            role: role.clone(),
-            location: Location::of(&client),
-            prefix: client.key_prefix.filter(|prefix| !prefix.is_empty()),
-        };
-        (role, named)
+/// Returns the old connections on which an edit would leave the keys of a role, although its user has not said so.
+pub(crate) fn key_searches(
+    wanted: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Vec<(RoleConnection, KeySearch)> {
+    let keys = AppKeys::new(wanted, observed, &boots(observed));
+    let without_prefix = || keys.clients.iter().filter(|it| it.prefix.is_empty());
+    let is_undecided = |client: &&ClientKeys| {
+        let contents = RoleContents::of(wanted.app.framework, &client.role);
+        client.written.is_none() && !contents.is_cache()
     };
-    validated.connections().into_iter().map(named).collect()
+
+    let mut searches = Vec::new();
+    for client in without_prefix().filter(is_undecided) {
+        let to = client.to.server();
+        for used in client.used.iter().filter(|used| used.was_ready) {
+            let from = used.client.server();
+            let is_copied = without_prefix()
+                .any(|other| other.is_copied && other.to.server() == to && other.comes_from(&from));
+            if from == to || is_copied {
+                continue;
+            }
+            let mut other_prefixes =
+                keys.other_prefixes(&client.role, &[String::new()], &from, &to);
+            other_prefixes.retain(|prefix| !prefix.is_empty());
+            let connection = RoleConnection {
+                role: client.role.clone(),
+                client: used.client.clone(),
+            };
+            searches.push((connection, KeySearch { other_prefixes }));
+        }
+    }
+    searches
 }
 
 fn client_keys(
     validated: &ValidatedCluster,
+    observed: &ObservedState,
     boots: &Boots,
     name: &str,
     client: &NamedClient,
 ) -> Option<ClientKeys> {
     let app = &validated.app;
     let switched = switched_client(validated, name, client);
-    let prefix = client.prefix.clone().or(switched.emptied.clone())?;
+    let is_generic = app.framework == Framework::Generic;
+    let written = if is_generic {
+        generic::written_move(validated, observed, &client.role)
+    } else {
+        let role = validated.spec.redis.roles.get(&client.role);
+        role.and_then(|role| role.data_move)
+    };
+    let prefix = match client.prefix.clone().or(switched.emptied.clone()) {
+        Some(prefix) => prefix,
+        None if is_generic && generic::allows_copy(name) => String::new(),
+        None => return None,
+    };
     let contents = switched.contents(app.framework);
     let role = validated.role(&client.role);
     let to = match role.and_then(|role| role.clients().first()) {
@@ -270,8 +324,13 @@ fn client_keys(
         && name == DEFAULT_CONNECTION
         && client.prefix.is_none();
     let known_as = if stands_for_summer { SUMMER_ROLE } else { name };
-    let is_copied = switched.copied.is_some()
-        && !matches!(contents, RoleContents::Locks | RoleContents::Counters);
+    let is_copied = if prefix.is_empty() {
+        written == Some(DataMove::Copy)
+    } else {
+        switched.copied.is_some()
+            && written != Some(DataMove::None)
+            && !matches!(contents, RoleContents::Locks | RoleContents::Counters)
+    };
     let mut used = used_servers(validated, boots, known_as);
     // No key is renamed, so those with a former prefix stay behind.
     used.retain(|used| {
@@ -279,7 +338,7 @@ fn client_keys(
         let before = written.or_else(|| usual_prefix(app.framework, &app.name, name));
         let is_renamed = used.client.key_prefix != to.key_prefix
             && before.is_some_and(|before| before != prefix);
-        !(is_copied && is_renamed)
+        !(is_copied && is_renamed) || prefix.is_empty()
     });
     Some(ClientKeys {
         name: name.to_owned(),
@@ -288,6 +347,7 @@ fn client_keys(
         prefix,
         is_copied,
         is_emptied: switched.emptied.is_some(),
+        written,
         used,
     })
 }

@@ -77,7 +77,11 @@ pub(super) fn end_notice(
     if matches!(role_move.data, MovedData::Jobs { .. }) {
         note += &other_jobs(&details);
     }
-    if let Some(warning) = &details.warning {
+    let warning = details.warning.or_else(|| {
+        let queues = Vec::from_iter(details.other_queues).join(", ");
+        (!queues.is_empty()).then(|| format!("open jobs of other queues stay, such as {queues}"))
+    });
+    if let Some(warning) = &warning {
         note = format!("{note}; {warning}");
     } else if !is_needed {
         note += "; the app does not need the old server any more";
@@ -85,7 +89,7 @@ pub(super) fn end_notice(
     Some(MoveNotice {
         reason,
         note,
-        is_warning: details.warning.is_some(),
+        is_warning: warning.is_some(),
     })
 }
 

@@ -1,6 +1,7 @@
 //! Tests of edits of Redis, from their test to the end of their moves.
 
 mod adoption;
+mod generic;
 mod keys;
 mod old_servers;
 mod ownership;
@@ -11,7 +12,10 @@ mod stages;
 mod switchovers;
 mod wrong_edits;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use cabloy_crds::{agent_status::AgentStatus, role_move::MoveDetails};
 use jiff::{SignedDuration, Timestamp};

@@ -56,6 +56,8 @@ const REDIS_LOAD: &[Kind] = &[Kind::RedisFull, Kind::RedisBusy, Kind::RedisCrowd
 /// names. `[]` is the first item of a list.
 #[rustfmt::skip]
 const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
+    (&[Kind::MoveUndecided], GENERIC, "redis.roles.session.move", "Copy"),
+    (&[Kind::MoveUndecided], GENERIC, "redis.roles.session.move", "None"),
     (&[Kind::WorkloadNotFound], ALL, "workloads[].name", "shop-web"),
     (&[Kind::AlreadyClaimed], ALL, "workloads", "[{name: other}]"),
     (&[Kind::ContainerNotGated], ALL, "workloads", "[{name: web}, {name: worker}]"),

@@ -45,6 +45,11 @@ fn the_preload_keeps_its_rules_with_both_versions_of_ioredis() -> Result<()> {
 }
 
 #[test]
+fn the_function_of_the_guide_connects_also_with_a_url_in_a_secret() -> Result<()> {
+    assert_passes("connect.js", &[], ("IOREDIS", "ioredis"))
+}
+
+#[test]
 fn the_drain_keeps_its_rules_with_each_version_of_bullmq() -> Result<()> {
     for bullmq in ["egg-born-backend/node_modules/bullmq", "bullmq", "bullmq-6"] {
         let folder = npm::modules("cabloyjs").join(bullmq);

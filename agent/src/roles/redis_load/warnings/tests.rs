@@ -331,10 +331,10 @@ fn a_generic_app_is_told_what_follows_the_role_that_fills_its_server() {
         advice("default"),
         "RedisFull the memory is nearly full, and role default uses the most: raise maxmemory, or \
          delete failed jobs with cabloy remove, or give role default its own server. First let \
-         the app read the role's settings from /etc/cabloy/boot. Only its jobs move there, after \
+         the app read that role's ConfigMap. Only its jobs move there, after \
          the rollout. Write redis: {roles: {default: {host: NEW-SERVER}}}"
     );
-    let end = format!("Without a keyPrefix, it starts empty there. {MOVE_CACHE}");
+    let end = format!("Without keyPrefix or move: Copy, it starts empty there. {MOVE_CACHE}");
     assert_warning(&advice("cache"), "RedisFull", &end);
     assert!(!advice("cache").contains("cabloy remove"));
 }

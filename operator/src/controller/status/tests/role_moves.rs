@@ -34,10 +34,10 @@ fn each_cause_of_a_waiting_move_has_its_own_advice() {
         |address: &str| json!({ "doubt": { "kind": "ActiveWorkers", "addresses": [address] } });
     for (details, text, offers_confirmation) in [
         (workers("10.0.0.7"), "in pod web-0, and would not", false),
-        (workers("10.0.0.7"), "/etc/cabloy/boot, or revert", false),
+        (workers("10.0.0.7"), "mall-redis-queue, or revert", false),
         (workers("10.9.9.9"), "the edit; otherwise stop them", false),
         (doubt("UndeclaredPrefix"), "write that field", false),
-        (doubt("HiddenClients"), "allow +client|list", true),
+        (doubt("NotFollowed"), "ConfigMap mall-redis-queue", true),
         (doubt("UnusedServer"), "this app's, confirm", true),
         (doubt("SharedOldServer"), "would take its data too", true),
         (doubt("SharedNewServer"), "name another server", true),

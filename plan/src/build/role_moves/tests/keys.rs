@@ -9,7 +9,7 @@ fn app(framework: &str, roles: &Value) -> World {
 
 impl World {
     /// Returns each move of keys with its prefixes: `+` is copied, `-` is emptied, and `!` is other data.
-    fn moved_keys(&self) -> Vec<String> {
+    pub(super) fn moved_keys(&self) -> Vec<String> {
         let describe = |open: &RoleMove| {
             let mut words = vec![open.role.clone()];
             for (sign, prefixes) in [
@@ -158,9 +158,14 @@ fn the_test_of_an_edit_asks_for_the_keys_and_jobs_that_come_to_another_database(
 
 #[test]
 fn the_old_server_is_called_needless_only_if_no_wanted_keys_stay_there() {
-    for (default, is_needless) in [(json!({}), false), (json!({ "move": "None" }), true)] {
+    for (default, read, is_needless) in [
+        (json!({}), "auth", false),
+        (json!({ "move": "None" }), "auth", true),
+        (json!({ "move": "None" }), "other", false),
+    ] {
         let roles = json!({ "auth": { "keyPrefix": "sess:" }, "default": default, "redlock": { "host": "c" } });
         let mut world = app("generic", &roles);
+        world.read(read, &["host"]);
         world.edit_field("/redis/host", json!("b"));
         world.roll();
         for _ in 0..3 {

@@ -32,13 +32,20 @@ impl World {
     /// Lets the agent report that all connections work, except that the old server may have this problem.
     fn old_server_answers(&mut self, reason: Option<ProblemKind>) {
         let test = |entry: &Unverified| {
-            let error = reason.filter(|_| entry.is_borrowed).map(|reason| Problem {
+            let error = reason.filter(|_| entry.is_left).map(|reason| Problem {
                 reason,
                 message: "refused".into(),
                 path: None,
             });
             let partial = false;
-            (entry.connection.id(), ConnectionTest { partial, error })
+            (
+                entry.connection.id(),
+                ConnectionTest {
+                    is_empty: false,
+                    partial,
+                    error,
+                },
+            )
         };
         let file = self.observed.agent_file.as_ref().unwrap();
         let mut status = AgentStatus {

@@ -30,6 +30,7 @@ impl World {
                 ConnectionTest {
                     partial,
                     error: error.clone(),
+                    is_empty: false,
                 },
             )
         });
@@ -369,7 +370,7 @@ fn agents_test_only_the_old_servers_that_a_role_leaves() {
         .file()
         .unverified
         .iter()
-        .map(|entry| (entry.connection.client.server(), entry.is_borrowed))
+        .map(|entry| (entry.connection.client.server(), entry.is_left))
         .collect();
     assert_eq!(
         tested,

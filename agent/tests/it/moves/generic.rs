@@ -1,0 +1,236 @@
+//! A generic app: the proof that it has moved, keys without a prefix, and queues that its resource does not name.
+
+use cabloy_crds::agent_status::ConnectionTest;
+use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::redis_edit::RoleConnection;
+use cabloy_crds::role_move::Doubt;
+
+use super::wrong_edits::install;
+use super::*;
+
+fn set(server: &Redis, key: &str, value: &str) {
+    let () = server.run(&["SET", key, value]);
+}
+
+fn keys(server: &Redis) -> Vec<String> {
+    let mut keys: Vec<String> = server.run(&["KEYS", "*"]);
+    keys.retain(|key| !key.contains("cabloy-agent:"));
+    keys.sort();
+    keys
+}
+
+/// Adds a queue whose only job is in this state, as Bull writes it. That has no key `meta`.
+fn add_queue(server: &Redis, queue: &str, state: &str) {
+    set(server, &format!("{queue}:id"), "1");
+    set(server, &format!("{queue}:stalled-check"), "1");
+    let _: u8 = server.run(&["HSET", &format!("{queue}:1"), "data", "{}"]);
+    let _: u8 = server.run(&["ZADD", &format!("{queue}:{state}"), "1", "1"]);
+}
+
+fn edit_move(world: &World, field: &str, value: &Value) {
+    let files = &world.stage.files;
+    files.edit(|file| file["moves"][0][field] = value.clone());
+}
+
+/// Returns a move of one job that waits, because no worker is connected anywhere.
+async fn waiting_move() -> (World, Agent) {
+    let world = World::new("generic", jobs());
+    let mut app = App::start("vona", &world.old).await;
+    app.tell(json!({"add": ["later", {"delay": 3_600_000}]}))
+        .await;
+    drop(app);
+    install(&world.stage, "own", &world.new);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    let progress = refused(&agent, "nothing shows that the app").await;
+    assert_eq!(progress.moved, 0);
+    assert_eq!(progress.details.unwrap().doubt, Some(Doubt::NotFollowed));
+    (world, agent)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_on_the_new_server_proves_that_the_app_has_moved() {
+    let (world, agent) = waiting_move().await;
+    let _app = App::start("vona", &world.new).await;
+    assert_eq!(world.done(&agent).await.moved, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manifest_or_a_confirmation_proves_it_unless_a_worker_is_on_the_old_server() {
+    for (field, value) in [
+        ("isFollowed", json!(true)),
+        ("ownership", json!("Confirmed")),
+    ] {
+        let (world, agent) = waiting_move().await;
+        let app = App::start("vona", &world.old).await;
+        refused(&agent, "still take jobs").await;
+        agent.kill();
+        edit_move(&world, field, &value);
+        let agent = world.stage.agent("b").start();
+        let is_new = |error: &String| error.starts_with("workers still take jobs");
+        let progress = reported(&agent, |it| {
+            it.done || it.error.as_ref().is_some_and(is_new)
+        })
+        .await;
+        assert_eq!(progress.moved, 0, "{field}");
+        drop(app);
+        assert_eq!(world.done(&agent).await.moved, 1, "{field}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_jobs_nothing_waits_and_the_open_jobs_of_other_prefixes_are_named() {
+    let world = World::new("generic", jobs());
+    add_queue(&world.old, "Events:bus:orders", "delayed");
+    add_queue(&world.old, "bull:finished", "completed");
+    set(&world.old, "user:1:id", "1");
+    set(&world.old, "user:1:active", "yes");
+    install(&world.stage, "own", &world.new);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    let details = world.done(&agent).await.details.unwrap();
+    assert_eq!(Vec::from_iter(details.other_queues), ["Events:bus:orders"]);
+}
+
+fn database_copy() -> World {
+    World::new("generic", json!({"keys": {"patterns": ["*"]}}))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_data() {
+    let world = database_copy();
+    let mut app = App::start("vona", &world.old).await;
+    app.tell(json!({"add": ["later", {"delay": 3_600_000}]}))
+        .await;
+    drop(app);
+    add_queue(&world.old, "bull:mails", "delayed");
+    let own = [
+        "9f3a",
+        "sess:ann",
+        "user:1:events",
+        "user:1:id",
+        "user:1:meta",
+    ];
+    for key in own.into_iter().chain(["cabloy:leader", "tag:red"]) {
+        set(&world.old, key, "1");
+    }
+    install(&world.stage, "own", &world.new);
+    world.edit(false);
+    edit_move(&world, "otherPrefixes", &json!(["tag:", "cabloy:", ""]));
+    let agent = world.stage.agent("a").start();
+    world.done(&agent).await;
+    assert_eq!(keys(&world.new), own);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn roles_that_have_shared_a_database_meet_again_with_the_changes_of_both() {
+    for is_return in [true, false] {
+        let world = database_copy();
+        let World { old, new, .. } = &world;
+        for key in ["ann", "bob", "token"] {
+            let () = old.run(&["SET", key, "first", "EX", "3600"]);
+        }
+        for key in ["cart", "counter", "stock"] {
+            set(old, key, "first");
+        }
+        world.edit(false);
+        let agent = world.stage.agent("a").start();
+        world.done(&agent).await;
+
+        // Each role works on its own server, and a person deletes a key of the other role there.
+        let _: u8 = new.run(&["DEL", "ann", "stock"]);
+        set(new, "bob", "second");
+        let _: u8 = old.run(&["DEL", "token", "cart"]);
+        set(old, "counter", "second");
+
+        let [from, to] = if is_return { [new, old] } else { [old, new] };
+        let second = json!({
+            "id": 8, "role": "own", "data": world.data, "otherPrefixes": [""],
+            "from": client(from.addr().port()), "to": client(to.addr().port()),
+        });
+        let files = &world.stage.files;
+        files.edit(|file| file["moves"] = json!([second]));
+        reported(&agent, |progress| progress.id == 8 && progress.done).await;
+        assert_eq!(keys(to), ["bob", "cart", "counter", "stock"], "{is_return}");
+        let values: Vec<String> = to.run(&["MGET", "bob", "counter"]);
+        assert_eq!(values, ["second"; 2], "{is_return}");
+    }
+}
+
+/// Returns the result for this entry. Each role is tested only once.
+async fn test(stage: &Stage, agent: &Agent, role: &str, mut entry: Value) -> ConnectionTest {
+    entry["connection"] = json!({"role": role, "client": entry["client"].take()});
+    entry["blocks"] = json!("Edit");
+    let connection: RoleConnection = serde_json::from_value(entry["connection"].clone()).unwrap();
+    stage.files.edit(|file| file["unproved"] = json!([entry]));
+    let id = connection.id();
+    let status = agent
+        .until(role, |status| status.connection_tests.contains_key(&id))
+        .await;
+    status.connection_tests[&id].clone()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_finds_only_keys_that_a_copy_would_take() {
+    let World { stage, old, .. } = database_copy();
+    let agent = stage.agent("a").start();
+    let search = async |role, port| {
+        let search = json!({"otherPrefixes": ["tag:"]});
+        let entry = json!({"client": client(port), "isBorrowed": true, "search": search});
+        let test = test(&stage, &agent, role, entry).await;
+        (test.is_verified(), test.is_empty)
+    };
+    let port = old.addr().port();
+    add_queue(&old, "bull:mails", "delayed");
+    set(&old, "tag:red", "1");
+    set(&old, "cabloy-agent:lineage", "1");
+    assert_eq!(search("empty", port).await, (true, true));
+    assert_eq!(search("silent", free_port().unwrap()).await, (false, false));
+
+    let () = old.run(&["ACL", "SETUSER", "default", "-scan"]);
+    assert_eq!(search("hidden", port).await, (true, false));
+    let () = old.run(&["ACL", "SETUSER", "default", "+scan"]);
+    set(&old, "9f3a", "1");
+    assert_eq!(search("session", port).await, (true, false));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_role_that_may_be_lost_gets_a_new_server_that_evicts() {
+    let World {
+        stage, old, new, ..
+    } = database_copy();
+    stage.files.role("default", &client(old.addr().port()));
+    for server in [&old, &new] {
+        let () = server.run(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]);
+    }
+    let agent = stage.agent("a").start();
+    for (role, server, passes) in [
+        ("session", &new, false),
+        ("default", &new, false),
+        ("cache", &new, true),
+        ("limiter", &new, true),
+        ("broadcast", &new, true),
+        ("carts", &old, true),
+    ] {
+        let entry = json!({"client": client(server.addr().port())});
+        let test = test(&stage, &agent, role, entry).await;
+        assert_eq!(test.is_verified(), passes, "{role}: {test:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_password_names_the_line_break_that_the_agent_ignores() {
+    let World { stage, old, .. } = database_copy();
+    let () = old.run(&["CONFIG", "SET", "requirepass", "secret\n"]);
+    let agent = stage.agent("a").start();
+    for (role, text, is_named) in [("padded", "secret\n", true), ("wrong", "other", false)] {
+        let file = stage.dir().join(role);
+        std::fs::write(&file, text).unwrap();
+        let mut client = client(old.addr().port());
+        client["password"] = json!({"$file": file});
+        let test = test(&stage, &agent, role, json!({"client": client})).await;
+        let error = test.error.unwrap();
+        assert_eq!(error.reason, ProblemKind::WrongPassword);
+        assert_eq!(error.message.contains("line break"), is_named, "{error:?}");
+    }
+}

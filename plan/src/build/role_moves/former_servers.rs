@@ -1,0 +1,122 @@
+//! Records which servers roles have left, and whether data has stayed there.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cabloy_crds::{
+    agent_config::RedisClient,
+    names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
+    resource::DataMove,
+    role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
+};
+
+use super::{Boots, has_database_copy, progress, used_servers};
+use crate::{observed::ObservedState, validate::ValidatedCluster};
+
+/// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
+/// left anything there.
+pub(super) fn former_servers(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    boots: &Boots,
+    open: &[RoleMove],
+    ended: &[RoleMove],
+) -> Vec<FormerServer> {
+    let file = observed.agent_file.as_ref();
+    let mut former = Vec::new();
+    for role in validated
+        .roles
+        .iter()
+        .filter(|role| ![REDLOCK_ROLE, BROADCAST_ROLE].contains(&&*role.name))
+    {
+        let name = &role.name;
+        let to = role
+            .clients()
+            .iter()
+            .map(RedisClient::server)
+            .collect::<String>();
+        let is_for_role = |known: &&RoleMove| {
+            known.role == *name && !matches!(known.data, MovedData::Messages { .. })
+        };
+
+        // For each server, a later step overrides an earlier one: the stored end, the use by pods, the end of a move.
+        let mut ends: BTreeMap<_, _> = file
+            .iter()
+            .flat_map(|file| &file.operator_state.former_servers)
+            .filter(|server| server.role == *name && server.to == to)
+            .map(|server| (server.from.clone(), server.end))
+            .collect();
+        let moving = file
+            .iter()
+            .flat_map(|file| &file.moves)
+            .filter(is_for_role)
+            .map(|known| (known.from.server(), MoveEnd::NotWanted));
+        let finished = ended
+            .iter()
+            .filter(is_for_role)
+            .map(|finished| (finished.from.server(), end_of(finished, observed)));
+        for used in used_servers(validated, boots, name) {
+            ends.insert(used.client.server(), MoveEnd::NotWanted);
+        }
+        // Keys and jobs of one role end at different times. If either has stayed behind, the other must not hide that.
+        for (from, end) in moving.chain(finished) {
+            let known = ends.entry(from).or_insert(end);
+            if *known != MoveEnd::Abandoned {
+                *known = end;
+            }
+        }
+
+        // The copy of a database also takes the keys of its other roles.
+        let written = validated.spec.redis.roles.get(name);
+        let may_be_covered = name != QUEUE_ROLE
+            && role.clients().iter().all(|it| it.key_prefix.is_none())
+            && written.is_none_or(|role| role.data_move != Some(DataMove::None));
+        ends.retain(|from, end| {
+            let mut own = open.iter().filter(is_for_role);
+            let is_open = own.any(|open| open.from.server() == *from)
+                || (may_be_covered && has_database_copy(open, from, &to));
+            let has_findings = *end == MoveEnd::Abandoned
+                || !other_queues(observed, ended, name, (from, &to)).is_empty();
+            *from != to && (!is_open || has_findings)
+        });
+        former.extend(ends.into_iter().map(|(from, end)| FormerServer {
+            role: name.clone(),
+            other_queues: other_queues(observed, ended, name, (&from, &to)),
+            from,
+            to: to.clone(),
+            end,
+        }));
+    }
+    former
+}
+
+/// Returns the queues that the moves of a role have found under other prefixes.
+fn other_queues(
+    observed: &ObservedState,
+    ended: &[RoleMove],
+    role: &str,
+    (from, to): (&str, &str),
+) -> BTreeSet<String> {
+    let files = observed.agent_file.iter();
+    let stored = files
+        .flat_map(|file| &file.operator_state.former_servers)
+        .filter(|server| server.role == role && server.from == from && server.to == to)
+        .flat_map(|server| &server.other_queues);
+    let found = ended
+        .iter()
+        .filter(|finished| finished.role == role && finished.from.server() == from)
+        .filter_map(|finished| progress(observed, finished)?.details.as_ref())
+        .flat_map(|details| &details.other_queues);
+    stored.chain(found).cloned().collect()
+}
+
+/// Returns how a move has ended.
+fn end_of(role_move: &RoleMove, observed: &ObservedState) -> MoveEnd {
+    let progress = progress(observed, role_move);
+    if role_move.unused && progress.is_none_or(|progress| progress.moved == 0) {
+        MoveEnd::NeverUsed
+    } else if progress.is_some_and(|progress| progress.is_verified(&role_move.data)) {
+        MoveEnd::Verified
+    } else {
+        MoveEnd::Abandoned
+    }
+}

@@ -1,0 +1,160 @@
+//! What a move needs to know of a generic app: the operator cannot lead it, and knows few prefixes of its keys.
+
+use std::collections::BTreeSet;
+
+use cabloy_crds::{
+    agent_config::RedisClient,
+    enums::Framework,
+    names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
+    object_names::role_config_map,
+    redis_edit::RoleConnection,
+    resource::{DataMove, Redis},
+    role_contents::RoleContents,
+    switchover::{Location, NamedClient, NamedClients},
+};
+
+use super::{Boots, boots, used_servers};
+use crate::{
+    build::{containers, role_config_map::leads_to},
+    observed::ObservedState,
+    validate::{ValidatedCluster, Workload},
+};
+
+/// Returns one client for each role. A role that an edit has removed uses `default`, and may have keys elsewhere.
+pub(super) fn clients(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    boots: &Boots,
+) -> NamedClients {
+    let mut connections = validated.connections();
+    let default = connections
+        .iter()
+        .find(|connection| connection.role == DEFAULT_CONNECTION)
+        .map(|connection| connection.client.clone());
+    if let Some(default) = default {
+        let of_pods = boots.iter().flat_map(|(connections, _)| connections);
+        let moves = observed.agent_file.iter().flat_map(|file| &file.moves);
+        let removed: BTreeSet<_> = of_pods
+            .map(|connection| &connection.role)
+            .chain(moves.map(|open| &open.role))
+            .filter(|role| validated.role(role).is_none())
+            .collect();
+        connections.extend(removed.into_iter().map(|role| RoleConnection {
+            role: role.clone(),
+            client: default.clone(),
+        }));
+    }
+
+    let named = |RoleConnection { role, client }| {
+        let named = NamedClient {
+            role: role.clone(),
+            location: Location::of(&client),
+            prefix: client.key_prefix.filter(|prefix| !prefix.is_empty()),
+        };
+        (role, named)
+    };
+    connections.into_iter().map(named).collect()
+}
+
+/// Returns the field `move` of a role. A removed role keeps its last one, so that a revert takes the keys back.
+pub(super) fn written_move(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    role: &str,
+) -> Option<DataMove> {
+    if validated.role(role).is_some() {
+        return validated.spec.redis.roles.get(role)?.data_move;
+    }
+    let file = observed.agent_file.as_ref()?;
+    let mut moves = file.moves.iter();
+    if moves.any(|open| open.role == role && open.copies_database()) {
+        return Some(DataMove::Copy);
+    }
+    let applied: Redis = serde_json::from_value(file.operator_state.redis.applied.clone()?).ok()?;
+    applied.roles.get(role)?.data_move
+}
+
+/// Returns whether a role can have `move: Copy`.
+pub(super) fn allows_copy(role: &str) -> bool {
+    !matches!(
+        RoleContents::of(Framework::Generic, role),
+        RoleContents::Locks | RoleContents::Jobs | RoleContents::Messages | RoleContents::Counters
+    )
+}
+
+/// Returns for each workload whether its manifest leads it from one server to the other, through one of these roles.
+fn followers(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    roles: &[&str],
+    servers: (&RedisClient, &RedisClient),
+) -> Vec<bool> {
+    let follows = |workload: &Workload| {
+        let live = observed.live(&workload.reference)?;
+        let app = containers::of_app(live, workload.container.as_deref(), &validated.spec.app)?;
+        let name_of = |role: &&str| role_config_map(&validated.identity.name, role);
+        roles
+            .iter()
+            .map(name_of)
+            // Somebody else may have created a `ConfigMap` with that name.
+            .filter(|name| observed.config_maps.contains_key(name))
+            .find(|name| leads_to((live, app.name), name, servers))
+    };
+    let workloads = validated.workloads.iter();
+    workloads.map(|it| follows(it).is_some()).collect()
+}
+
+/// Returns whether the manifests lead a role from one server to the other.
+///
+/// Queues take all workloads, because nothing says which of them is the worker. Only some may use another role, such as
+/// those with sessions.
+pub(super) fn is_followed(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    role: &str,
+    servers: (&RedisClient, &RedisClient),
+) -> bool {
+    if role != QUEUE_ROLE {
+        return followers(validated, observed, &[role], servers).contains(&true);
+    }
+    let file_of = |role| validated.role(role).map(|role| &role.file);
+    let mut roles = vec![QUEUE_ROLE];
+    if file_of(QUEUE_ROLE).is_none_or(|file| Some(file) == file_of(DEFAULT_CONNECTION)) {
+        roles.push(DEFAULT_CONNECTION);
+    }
+    !followers(validated, observed, &roles, servers).contains(&false)
+}
+
+/// Returns the roles of a generic app that get another server, of which its manifests would not tell it.
+#[must_use]
+pub fn unfollowed_roles(validated: &ValidatedCluster, observed: &ObservedState) -> Vec<String> {
+    if validated.app.framework != Framework::Generic {
+        return Vec::new();
+    }
+    let boots = boots(observed);
+    let mut unfollowed = Vec::new();
+    let mut follows_any = false;
+    for RoleConnection { role, client: to } in validated.connections() {
+        let has_queues = role == QUEUE_ROLE
+            || validated
+                .queues
+                .as_ref()
+                .is_some_and(|queues| queues.role == role);
+        let mut left = used_servers(validated, &boots, &role);
+        left.retain(|used| used.client.server() != to.server());
+        if role == REDLOCK_ROLE || left.is_empty() {
+            continue;
+        }
+        let read = if has_queues { QUEUE_ROLE } else { &role };
+        let mut left = left.iter();
+        let follows = left.all(|used| is_followed(validated, observed, read, (&used.client, &to)));
+        follows_any |= follows;
+        if !follows {
+            unfollowed.push((role, has_queues));
+        }
+    }
+    // An app that reads its other roles may have no use for `default`.
+    unfollowed
+        .retain(|(role, has_queues)| role != DEFAULT_CONNECTION || *has_queues || !follows_any);
+    unfollowed.into_iter().map(|(role, _)| role).collect()
+}
