@@ -4,7 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Queue } from 'bullmq';
 import { RedisStore } from 'connect-redis';
-import * as session from 'express-session';
+import session from 'express-session';
 import Redis from 'ioredis';
 import { Repository } from 'typeorm';
 import { Order } from './data-source';
