@@ -190,6 +190,9 @@ async fn run_steps(
         Ok(validated) => validated,
         Err(errors) => return refuse(&errors, &observed).await,
     };
+    if let Err(BuildError::Refused(error)) = cabloy_plan::check_named_keys(&validated, &observed) {
+        return refuse(&[error], &observed).await;
+    }
     let validated = block_in_place(|| cabloy_plan::test_edit(validated, requests, &observed));
     status_log::redis_edit(&validated.redis_edit);
     observed.ungated = dereference::ungated::read(client, &validated, &observed).await?;

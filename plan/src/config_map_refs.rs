@@ -45,7 +45,9 @@ impl<'a> ConfigMapRef<'a> {
 impl LiveWorkload {
     /// Returns the references in its variables and volumes, without those of the agent.
     pub(crate) fn config_map_refs(&self) -> Vec<ConfigMapRef<'_>> {
-        let pod = &self.0["spec"]["template"]["spec"];
+        // A `CronJob` has the same fields one level deeper.
+        let holder = self.0["spec"].get("jobTemplate").unwrap_or(&self.0);
+        let pod = &holder["spec"]["template"]["spec"];
         let mut refs = Vec::new();
         let main = items_of(&pod["containers"]).map(|it| (it, Reader::Variable(&it["image"])));
         let init = items_of(&pod["initContainers"]).map(|it| (it, Reader::Other));

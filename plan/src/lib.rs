@@ -37,8 +37,9 @@ pub use build::{
     Blocked, BuildError, ChangedImage, DueStartup, FLAT_KEYS, Obstacle, PRELOAD, Prepared, RUNNER,
     RoleMoves, Settings, SwitchoverReports, Switchovers, UndeclaredPort, WorkloadNotice,
     WorkloadPlan, adoption_advice, agent_update_advice, build, build_requests, build_withdrawal,
-    changed_images, due_startups, is_quota_used_up, labels, pods_in_the_way, pods_on_old_server,
-    progress, refusal_hint, undeclared_ports, unfollowed_roles,
+    changed_images, check_named_keys, due_startups, is_quota_used_up, key_searches, labels,
+    pods_in_the_way, pods_on_old_server, progress, refusal_hint, undeclared_ports,
+    unfollowed_roles,
 };
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;

@@ -73,6 +73,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 - apiGroups: [apps]
   resources: [deployments, statefulsets, daemonsets]
   verbs: [get, list, watch, patch]
+# CronJobs: the ConfigMap of a removed role stays while one names it.
+- apiGroups: [batch]
+  resources: [cronjobs]
+  verbs: [list]
 # Revisions of the workloads: they show which boot ConfigMaps are in use.
 - apiGroups: [apps]
   resources: [replicasets, controllerrevisions]

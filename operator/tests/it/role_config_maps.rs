@@ -34,8 +34,16 @@ async fn the_config_map_of_a_removed_role_stays_until_no_workload_names_it() {
     let stage = Stage::set("removed-role").await;
     stage.apply(&reader("web", "cache")).await;
     stage.apply(&reader("unlisted", "model")).await;
+    let mut template = reader("nightly", "limiter")["spec"]["template"].take();
+    template["spec"]["restartPolicy"] = json!("Never");
+    let job = json!({ "spec": { "template": template } });
+    let cron_job = json!({
+        "apiVersion": "batch/v1", "kind": "CronJob", "metadata": { "name": "nightly" },
+        "spec": { "schedule": "@daily", "suspend": true, "jobTemplate": job },
+    });
+    stage.apply(&cron_job).await;
     let own = json!({ "host": "own" });
-    let roles = json!({ "cache": own, "model": own, "summer": own });
+    let roles = json!({ "cache": own, "limiter": own, "model": own, "summer": own });
     stage
         .apply(&generic(&json!({ "host": "a", "roles": roles })))
         .await;
@@ -44,7 +52,7 @@ async fn the_config_map_of_a_removed_role_stays_until_no_workload_names_it() {
     stage.apply(&generic(&json!({ "host": "a" }))).await;
     await_host(&stage, "summer", None).await;
     stage.settle("shop").await;
-    for role in ["cache", "model"] {
+    for role in ["cache", "limiter", "model"] {
         await_host(&stage, role, Some("a")).await;
     }
 

@@ -86,6 +86,17 @@ pub(super) fn render(
     Ok(rendered)
 }
 
+/// Checks that an edit takes no key from a workload, so that agents do not test it in vain.
+///
+/// # Errors
+/// A listed workload needs a key that the edit would drop.
+pub fn check_named_keys(
+    wanted: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Result<(), BuildError> {
+    render(wanted, observed, &[]).map(drop)
+}
+
 impl RoleConfigMaps {
     fn add(
         &mut self,

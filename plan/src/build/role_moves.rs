@@ -26,7 +26,8 @@ use cabloy_crds::{
 use self::former_servers::former_servers;
 pub use self::generic::unfollowed_roles;
 use self::keys::AppKeys;
-pub(crate) use self::keys::{incoming_keys, key_searches};
+pub(crate) use self::keys::incoming_keys;
+pub use self::keys::key_searches;
 pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
 use super::Switchovers;

@@ -75,7 +75,7 @@ impl Mover {
                 to.query::<()>(&command("UNLINK", list_key(&prefix)))
                     .await?;
             } else if !may_ignore_edit(&loaded.file) {
-                self.list_keys(to, &prefix, None).await?;
+                self.list_keys(to, &prefix).await?;
             }
             LineageMarker::mark_as_returned(to, &prefix).await?;
         }
@@ -148,36 +148,40 @@ impl Mover {
         for prefix in self.spec.copied_prefixes() {
             let id = LineageMarker::read_or_create(from, &prefix, OF_MOVE).await?;
             LineageMarker::mark_as_in_use(to, &prefix, &id).await?;
-            if may_ignore_edit(&loaded.file) {
-                // Other roles and apps may go on with the database, and a key without a copy is theirs.
-                let copies = self.spec.copies_database().then_some(to);
-                self.list_keys(from, &prefix, copies).await?;
+            if self.spec.copies_database() {
+                self.list_copies(from, to).await?;
+            } else if may_ignore_edit(&loaded.file) {
+                self.list_keys(from, &prefix).await?;
             }
             LineageMarker::mark_as_left(from, &prefix, &id).await?;
         }
         Ok(())
     }
 
-    /// Lists the keys with a prefix. With `copies`, lists only those that this move has copied to that server.
-    async fn list_keys(
-        &mut self,
-        server: &OpenServer,
-        prefix: &str,
-        copies: Option<&OpenServer>,
-    ) -> Result<(), Error> {
+    /// Lists the keys of a database as they were copied. Another role may go on there, and change them at any moment.
+    async fn list_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
+        let list = list_key("");
+        from.query::<()>(&command("UNLINK", &list)).await?;
+        let mut cursor = 0_u64;
+        loop {
+            self.renew_lease().await?;
+            let mut scan = command("HSCAN", self.key("copied"));
+            let copied: Vec<(Vec<u8>, Vec<u8>)>;
+            (cursor, copied) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
+            if !copied.is_empty() {
+                from.query::<()>(command("HSET", &list).arg(copied)).await?;
+            }
+            if cursor == 0 {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn list_keys(&mut self, server: &OpenServer, prefix: &str) -> Result<(), Error> {
         let list = list_key(prefix).into_bytes();
         server.query::<()>(&command("UNLINK", &list)).await?;
         let mut found = Keys::new(server, prefix);
         while let Some(mut keys) = found.next().await? {
-            if let Some(copies) = copies {
-                self.renew_lease().await?;
-                let mut read = command("HMGET", self.key("copied"));
-                let digests: Vec<Option<Vec<u8>>> = copies.query(read.arg(&keys)).await?;
-                let pairs = keys.into_iter().zip(digests);
-                keys = pairs
-                    .filter_map(|(key, digest)| digest.and(Some(key)))
-                    .collect();
-            }
             while !keys.is_empty() {
                 self.renew_lease().await?;
                 let batch = std::iter::once(&list).chain(keys.iter().take(BATCH));

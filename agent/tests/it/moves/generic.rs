@@ -131,11 +131,17 @@ async fn roles_that_have_shared_a_database_meet_again_with_the_changes_of_both()
             let () = old.run(&["SET", key, "first", "EX", "3600"]);
         }
         for key in ["cart", "counter", "stock"] {
-            set(old, key, "first");
+            set(old, key, "1");
         }
         world.edit(false);
         let agent = world.stage.agent("a").start();
-        world.done(&agent).await;
+        agent
+            .until("the copy", |status| {
+                // The role that stays is busy meanwhile.
+                let _: u64 = old.run(&["INCR", "counter"]);
+                status.moves.iter().any(|progress| progress.done)
+            })
+            .await;
 
         // Each role works on its own server, and a person deletes a key of the other role there.
         let _: u8 = new.run(&["DEL", "ann", "stock"]);

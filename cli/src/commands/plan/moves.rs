@@ -10,7 +10,9 @@ use cabloy_crds::{
     role_move::{MovedData, Ownership, RoleMove},
     switchover::{SwitchedClient, Switchover},
 };
-use cabloy_plan::{ObservedState, RoleMoves, ValidatedCluster, edit_id, unfollowed_roles};
+use cabloy_plan::{
+    ObservedState, RoleMoves, ValidatedCluster, edit_id, key_searches, unfollowed_roles,
+};
 
 use super::report::{Row, Section};
 
@@ -23,8 +25,16 @@ pub(super) fn rows(
 ) -> Vec<Row> {
     let warning = unfollowed_warning(planned, &unfollowed_roles(planned, observed));
     let hint = before.and_then(|before| test_hint(before, planned));
+    let questions = key_searches(planned, observed).into_iter().map(|(old, _)| {
+        let text = format!(
+            "the edit waits if it has keys on {}: write move: Copy or move: None",
+            old.client.server()
+        );
+        (old.role, text)
+    });
     describe(planned, observed, moves)
         .into_iter()
+        .chain(questions)
         .map(|(role, text)| Section::Moves.row(role, text))
         .chain(warning.map(|text| Section::Warnings.row("redis", text)))
         .chain(hint.map(|text| Section::Hints.row("redis", text)))

@@ -7,23 +7,26 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     names::{BOOT_FILE, CLIENT_FILE},
     object_names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
-    resource::WorkloadKind,
 };
 use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, LiveWorkload, ObservedState, WorkloadRef};
 use k8s_openapi::api::{
-    apps::v1::{ControllerRevision, ReplicaSet},
+    apps::v1::{ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet},
+    batch::v1::CronJob,
     core::v1::ConfigMap,
 };
 use kube::{
     Api, Client, ResourceExt as _,
-    api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions},
+    api::{
+        ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
+        Preconditions,
+    },
     core::PartialObjectMeta,
 };
 use serde_json::{Value, json};
 
 use super::{Error, WorkloadOutcome, log_refusal};
 use crate::api_error::refusal;
-use crate::controller::dereference::{revisions, workload_api};
+use crate::controller::dereference::revisions;
 use crate::logging;
 
 /// Result of writing `ConfigMaps`.
@@ -320,25 +323,23 @@ pub(super) async fn delete_unneeded(
     Ok(deleted)
 }
 
-/// Returns whether any workload names a `ConfigMap`, also one that the resource does not list.
+/// Returns whether any workload may name a `ConfigMap`, also one that the resource does not list.
 async fn is_named_in_namespace(
     client: &Client,
     identity: &ClusterRef,
     name: &str,
 ) -> Result<bool, Error> {
     for kind in [
-        WorkloadKind::Deployment,
-        WorkloadKind::StatefulSet,
-        WorkloadKind::DaemonSet,
+        ApiResource::erase::<Deployment>(&()),
+        ApiResource::erase::<StatefulSet>(&()),
+        ApiResource::erase::<DaemonSet>(&()),
+        ApiResource::erase::<CronJob>(&()),
     ] {
-        let any = WorkloadRef {
-            kind,
-            name: String::new(),
+        let api = Api::<DynamicObject>::namespaced_with(client.clone(), &identity.namespace, &kind);
+        let listed = match api.list(&ListParams::default()).await {
+            Err(kube::Error::Api(status)) if status.is_forbidden() => return Ok(true),
+            listed => listed.map_err(|source| Error::ListWorkloads(Box::new(source)))?,
         };
-        let listed = workload_api(client, &identity.namespace, &any)
-            .list(&ListParams::default())
-            .await
-            .map_err(|source| Error::ListWorkloads(Box::new(source)))?;
         let mut workloads = listed.into_iter().map(|object| LiveWorkload(object.data));
         if workloads.any(|live| live.names_config_map(name)) {
             return Ok(true);

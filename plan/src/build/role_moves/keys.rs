@@ -258,7 +258,8 @@ pub(crate) fn incoming_keys(
 }
 
 /// Returns the old connections on which an edit would leave the keys of a role, although its user has not said so.
-pub(crate) fn key_searches(
+#[must_use]
+pub fn key_searches(
     wanted: &ValidatedCluster,
     observed: &ObservedState,
 ) -> Vec<(RoleConnection, KeySearch)> {
