@@ -45,9 +45,9 @@ impl<'a> ConfigMapRef<'a> {
 impl LiveWorkload {
     /// Returns the references in its variables and volumes, without those of the agent.
     pub(crate) fn config_map_refs(&self) -> Vec<ConfigMapRef<'_>> {
-        // A `CronJob` has the same fields one level deeper.
-        let holder = self.0["spec"].get("jobTemplate").unwrap_or(&self.0);
-        let pod = &holder["spec"]["template"]["spec"];
+        // The object may also be a `CronJob` or a pod.
+        let owner = self.0["spec"].get("jobTemplate").unwrap_or(&self.0);
+        let pod = &owner["spec"].get("template").unwrap_or(owner)["spec"];
         let mut refs = Vec::new();
         let main = items_of(&pod["containers"]).map(|it| (it, Reader::Variable(&it["image"])));
         let init = items_of(&pod["initContainers"]).map(|it| (it, Reader::Other));
@@ -112,6 +112,8 @@ mod tests {
             ],
         });
         let live = LiveWorkload(json!({ "spec": { "template": { "spec": pod } } }));
+        let as_pod = LiveWorkload(json!({ "spec": pod }));
+        assert_eq!(as_pod.config_map_refs(), live.config_map_refs());
         let refs = live.config_map_refs().into_iter();
         let refs: Vec<_> = refs.map(|it| (it.name, it.key, it.is_optional)).collect();
         assert_eq!(

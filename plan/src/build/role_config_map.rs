@@ -175,13 +175,10 @@ fn file_of_pods(
     }
 }
 
-/// Returns whether a workload names the `ConfigMap`, or has pods whose manifest is unknown.
+/// Returns whether a workload names the `ConfigMap`, or is missing. A restore from a backup creates workloads last.
 fn may_be_read(observed: &ObservedState, name: &str) -> bool {
-    observed.workloads.iter().any(|(reference, live)| {
-        live.as_ref().is_none_or(|live| {
-            live.names_config_map(name) || !live.is_observed() || live.is_rolling(reference.kind)
-        })
-    })
+    let mut workloads = observed.workloads.values();
+    workloads.any(|live| live.as_ref().is_none_or(|live| live.names_config_map(name)))
 }
 
 /// Returns the flat keys without which the pods of a listed workload do not start.

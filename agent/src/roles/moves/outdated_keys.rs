@@ -158,7 +158,7 @@ impl Mover {
         Ok(())
     }
 
-    /// Lists the keys of a database as they were copied. Another role may go on there, and change them at any moment.
+    /// Lists the keys of a database as they were copied. Another role may stay there, and change them at any moment.
     async fn list_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         let list = list_key("");
         from.query::<()>(&command("UNLINK", &list)).await?;

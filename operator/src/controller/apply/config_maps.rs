@@ -12,7 +12,7 @@ use cabloy_plan::{Blocked, ClusterRef, FLAT_KEYS, LiveWorkload, ObservedState, W
 use k8s_openapi::api::{
     apps::v1::{ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet},
     batch::v1::CronJob,
-    core::v1::ConfigMap,
+    core::v1::{ConfigMap, Pod},
 };
 use kube::{
     Api, Client, ResourceExt as _,
@@ -323,7 +323,7 @@ pub(super) async fn delete_unneeded(
     Ok(deleted)
 }
 
-/// Returns whether any workload may name a `ConfigMap`, also one that the resource does not list.
+/// Returns whether any workload or pod may name a `ConfigMap`, also one that the resource does not list.
 async fn is_named_in_namespace(
     client: &Client,
     identity: &ClusterRef,
@@ -334,6 +334,8 @@ async fn is_named_in_namespace(
         ApiResource::erase::<StatefulSet>(&()),
         ApiResource::erase::<DaemonSet>(&()),
         ApiResource::erase::<CronJob>(&()),
+        // A pod of an earlier manifest reads the keys again if its container restarts.
+        ApiResource::erase::<Pod>(&()),
     ] {
         let api = Api::<DynamicObject>::namespaced_with(client.clone(), &identity.namespace, &kind);
         let listed = match api.list(&ListParams::default()).await {

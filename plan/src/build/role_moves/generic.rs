@@ -125,7 +125,7 @@ pub(super) fn is_followed(
     !followers(validated, observed, &roles, servers).contains(&false)
 }
 
-/// Returns the roles of a generic app that get another server, of which its manifests would not tell it.
+/// Returns the roles whose new server the manifests of a generic app do not read.
 #[must_use]
 pub fn unfollowed_roles(validated: &ValidatedCluster, observed: &ObservedState) -> Vec<String> {
     if validated.app.framework != Framework::Generic {
