@@ -49,8 +49,9 @@ impl LiveWorkload {
         let owner = self.0["spec"].get("jobTemplate").unwrap_or(&self.0);
         let pod = &owner["spec"].get("template").unwrap_or(owner)["spec"];
         let mut refs = Vec::new();
-        let main = items_of(&pod["containers"]).map(|it| (it, Reader::Variable(&it["image"])));
-        let init = items_of(&pod["initContainers"]).map(|it| (it, Reader::Other));
+        let main = items_of(&pod["containers"])
+            .map(|container| (container, Reader::Variable(&container["image"])));
+        let init = items_of(&pod["initContainers"]).map(|container| (container, Reader::Other));
         for (container, reader) in main.chain(init) {
             for variable in items_of(&container["env"]) {
                 let source = &variable["valueFrom"]["configMapKeyRef"];
@@ -115,7 +116,9 @@ mod tests {
         let as_pod = LiveWorkload(json!({ "spec": pod }));
         assert_eq!(as_pod.config_map_refs(), live.config_map_refs());
         let refs = live.config_map_refs().into_iter();
-        let refs: Vec<_> = refs.map(|it| (it.name, it.key, it.is_optional)).collect();
+        let refs: Vec<_> = refs
+            .map(|found| (found.name, found.key, found.is_optional))
+            .collect();
         assert_eq!(
             refs,
             [

@@ -218,7 +218,10 @@ pub(super) fn leads_to(
     }
 
     let mut refs = live.config_map_refs();
-    let app = live.containers().iter().find(|it| has_name(it, container));
+    let app = live
+        .containers()
+        .iter()
+        .find(|candidate| has_name(candidate, container));
     refs.retain(|reference| {
         let is_of_app = match reference.reader {
             // A worker may run in a second container.

@@ -47,7 +47,8 @@ for i = 3, #ARGV, 2 do
   local digest, expiry = string.match(ARGV[i + 1], '^(%S+) (%d+)$')
   local counts = redis.call('EXISTS', ARGV[i]) == 1 or is_shared and tonumber(expiry) > now
   if counts and redis.call('HEXISTS', KEYS[1], ARGV[i]) == 0 then
-    redis.call('HSET', KEYS[1], ARGV[i], digest .. ' ' .. (is_shared and expiry == '0' and '1' or expiry))
+    local listed_expiry = is_shared and expiry == '0' and '1' or expiry
+    redis.call('HSET', KEYS[1], ARGV[i], digest .. ' ' .. listed_expiry)
   end
 end
 redis.call('PEXPIRE', KEYS[1], ARGV[1])";

@@ -68,8 +68,8 @@ async fn a_manifest_or_a_confirmation_proves_it_unless_a_worker_is_on_the_old_se
         edit_move(&world, field, &value);
         let agent = world.stage.agent("b").start();
         let is_new = |error: &String| error.starts_with("workers still take jobs");
-        let progress = reported(&agent, |it| {
-            it.done || it.error.as_ref().is_some_and(is_new)
+        let progress = reported(&agent, |report| {
+            report.done || report.error.as_ref().is_some_and(is_new)
         })
         .await;
         assert_eq!(progress.moved, 0, "{field}");

@@ -68,7 +68,10 @@ pub(super) fn former_servers(
         // The copy of a database also takes the keys of its other roles.
         let written = validated.spec.redis.roles.get(name);
         let may_be_covered = name != QUEUE_ROLE
-            && role.clients().iter().all(|it| it.key_prefix.is_none())
+            && role
+                .clients()
+                .iter()
+                .all(|client| client.key_prefix.is_none())
             && written.is_none_or(|role| role.data_move != Some(DataMove::None));
         ends.retain(|from, end| {
             let mut own = open.iter().filter(is_for_role);

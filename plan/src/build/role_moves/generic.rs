@@ -101,7 +101,9 @@ fn followers(
             .find(|name| leads_to((live, app.name), name, servers))
     };
     let workloads = validated.workloads.iter();
-    workloads.map(|it| follows(it).is_some()).collect()
+    workloads
+        .map(|workload| follows(workload).is_some())
+        .collect()
 }
 
 /// Returns whether the manifests lead a role from one server to the other.

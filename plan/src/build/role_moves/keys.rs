@@ -136,7 +136,10 @@ impl<'a> AppKeys<'a> {
             }
         }
 
-        let mut of_role = self.clients.iter().filter(|it| it.role == open.role);
+        let mut of_role = self
+            .clients
+            .iter()
+            .filter(|client| client.role == open.role);
         open.is_optional = !of_role.any(|client| client.written == Some(DataMove::Copy));
         let to = open.to.server();
         let is_shared = |cache: &String| {
@@ -264,7 +267,11 @@ pub fn key_searches(
     observed: &ObservedState,
 ) -> Vec<(RoleConnection, KeySearch)> {
     let keys = AppKeys::new(wanted, observed, &boots(observed));
-    let without_prefix = || keys.clients.iter().filter(|it| it.prefix.is_empty());
+    let without_prefix = || {
+        keys.clients
+            .iter()
+            .filter(|client| client.prefix.is_empty())
+    };
     let is_undecided = |client: &&ClientKeys| {
         let contents = RoleContents::of(wanted.app.framework, &client.role);
         client.written.is_none() && !contents.is_cache()
