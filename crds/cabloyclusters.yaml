@@ -1321,7 +1321,7 @@ spec:
                       nullable: true
                       type: string
                     catchUp:
-                      description: 'Which missed ticks run later. Default: all ticks of the last minute.'
+                      description: 'Which missed ticks run later. Default: all ticks of the last minute, and the latest one at any age.'
                       nullable: true
                       properties:
                         policy:
@@ -1332,7 +1332,7 @@ spec:
                           - All
                           type: string
                         window:
-                          description: Maximum age of a missed tick that still runs. Default 1m.
+                          description: 'Maximum age of a missed tick that still runs. Default: 1m, and any age for the latest tick.'
                           maxLength: 20
                           nullable: true
                           type: string
@@ -1781,7 +1781,9 @@ spec:
                       nullable: true
                       type: string
                     timeout:
-                      description: Deadline of a run. No other attempt starts before it. Default 5m.
+                      description: |-
+                        Deadline of a run. No other attempt starts before it. Default: shortly before the next tick, from 5m to 24h.
+                        With `onTimeout: Retry`, 5m.
                       maxLength: 20
                       nullable: true
                       type: string
@@ -1826,9 +1828,9 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               startups:
-                description: 'Tasks that run for a new image tag or in each new pod, such as migrations. Default: none.'
+                description: 'Tasks that run for a new build or in each new pod, such as migrations. Default: none.'
                 items:
-                  description: A task that runs for a new image tag or in each new pod.
+                  description: A task that runs for a new build or in each new pod.
                   properties:
                     after:
                       description: 'Names of tasks that must be done first. Default: none.'
@@ -1861,8 +1863,8 @@ spec:
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     retry:
                       description: |-
-                        Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after a
-                        command with `run: OncePerRevision` has timed out.
+                        Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after an
+                        attempt with `run: OncePerRevision` was stopped or given up.
                       nullable: true
                       properties:
                         factor:
@@ -1902,8 +1904,8 @@ spec:
                       type: object
                     revision:
                       description: |-
-                        The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the image of the app's
-                        container and the target of this task. With the tag `latest`, each rollout counts too.
+                        The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the build of the app's
+                        image and the target of this task.
                       maxLength: 63
                       minLength: 1
                       nullable: true
@@ -1913,7 +1915,7 @@ spec:
                         rule: self.matches('^[A-Za-z0-9._-]+$')
                     run:
                       description: |-
-                        How often the task runs. `OncePerRevision`: in one pod, once for each image tag. `OncePerPod`: in each pod, whenever
+                        How often the task runs. `OncePerRevision`: in one pod, once for each build. `OncePerPod`: in each pod, whenever
                         the pod starts. Default `OncePerRevision`.
                       enum:
                       - OncePerRevision
@@ -2065,7 +2067,7 @@ spec:
                       - message: 'exactly one of http, command and bean must be written: a queue or a broadcast does not report when the work is done'
                         rule: '(has(self.http) ? 1 : 0) + (has(self.bean) ? 1 : 0) + (has(self.command) ? 1 : 0) == 1'
                     timeout:
-                      description: Deadline of an attempt. Default 10m.
+                      description: 'Deadline of an attempt. Default: 24h or what the startup probe allows, and 10m with `run: OncePerPod`.'
                       maxLength: 20
                       nullable: true
                       type: string
@@ -2128,7 +2130,7 @@ spec:
                     nodeOptions:
                       description: |-
                         Flags for NODE_OPTIONS of the app, such as --max-old-space-size=512. Write them here, because the operator sets
-                        NODE_OPTIONS. Default: none.
+                        NODE_OPTIONS. The flags of a ConfigMap in `envFrom` follow them. Default: none.
                       maxLength: 1024
                       nullable: true
                       type: string
@@ -2512,7 +2514,7 @@ spec:
                   description: State of a request for runs.
                   properties:
                     message:
-                      description: Reason why it was abandoned.
+                      description: Reason why it was abandoned, or has finished without a run.
                       nullable: true
                       type: string
                     request:

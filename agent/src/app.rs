@@ -499,6 +499,7 @@ mod tests {
             headers: Vec::new(),
         };
         let call = Call {
+            min_timeout_ms: None,
             cluster: "prod/shop".into(),
             kind: "schedule",
             name: "nightly".into(),
@@ -576,6 +577,7 @@ mod tests {
             headers: Vec::new(),
         };
         let call = Call {
+            min_timeout_ms: None,
             cluster: "prod/shop".into(),
             kind: "schedule",
             name: "tick".into(),

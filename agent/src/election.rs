@@ -704,7 +704,10 @@ impl Driver {
                 records,
             } => {
                 info!(token, records = records.len(), "elected");
+                let intact_since = self.election.core().intact_since(token);
                 let term = Term(Arc::new(TermState {
+                    intact_since: intact_since
+                        .and_then(|time| Timestamp::from_nanosecond(time).ok()),
                     token,
                     since: SystemClock.now(),
                     lost: CancellationToken::new(),

@@ -235,7 +235,7 @@ pub struct CabloyClusterSpec {
     #[schemars(length(max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub calendars: Vec<Calendar>,
-    /// Tasks that run for a new image tag or in each new pod, such as migrations. Default: none.
+    /// Tasks that run for a new build or in each new pod, such as migrations. Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]

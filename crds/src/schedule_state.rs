@@ -4,6 +4,7 @@
 //! is ok only if its last run succeeded, and no later tick is missed or overdue.
 
 mod overdue;
+mod slow_runs;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,6 +13,8 @@ use jiff::Timestamp;
 
 pub use self::overdue::{STORED_AGE, TOLERANCE, is_ahead};
 use self::overdue::{overdue, timing_problem};
+pub use self::slow_runs::describe_slow_startup;
+use self::slow_runs::slow_run;
 use crate::model::lost_pod::LostPod;
 use crate::model::problem::ProblemKind;
 use crate::model::task_id::is_native;
@@ -28,7 +31,7 @@ pub enum Health {
     Unknown,
     /// A tick did not run, and no run has succeeded since.
     Missed,
-    /// A tick is due, and nothing shows that it has started. Or the state is ahead of the clock.
+    /// A tick is due, and nothing shows that it has started. Or a run is slow, or the state is ahead of the clock.
     Overdue,
     /// The workloads have no pod.
     NoPod,
@@ -152,6 +155,9 @@ impl Evaluation {
                 }
                 (_, None) => message.clone(),
             },
+            (Some(ProblemKind::RunSlow), _) => {
+                format!("{message}; if it hangs, run: cabloy cancel {name}{options}")
+            }
             (Some(ProblemKind::ClockAhead), _) => {
                 format!("{message}; when the clock is right, run: cabloy rewind{options}")
             }
@@ -276,6 +282,12 @@ fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> 
     }
 
     if let Some(evaluation) = timing_problem(name, report, now) {
+        return evaluation;
+    }
+    // Only the app can end the run of a native schedule.
+    if !is_native(name)
+        && let Some(evaluation) = slow_run(name, report, now)
+    {
         return evaluation;
     }
     if let Some(tick) = missed_tick(report).filter(|tick| *tick <= now) {

@@ -427,6 +427,7 @@ texts! {
     to_run: "run it now", "立即补执行";
     to_repeat: "run it again", "重新执行";
     to_repair: "repeat what failed", "重新执行失败的部分";
+    to_cancel: "if it hangs", "如果已卡住，请执行";
     to_free: "if the pod has stopped", "确认该 Pod 已停止后执行";
     likewise: "and the same for the others", "其余任务同理";
     to_read_log: "its log", "查看日志";

@@ -84,6 +84,8 @@ pub struct Config {
     pub environment: RuntimeEnvironment,
     /// Creation of the agent's pod, by the clock of the masters. The gate must have the same value.
     pub pod_created: Timestamp,
+    /// Time since which most masters have kept their data, if they tell.
+    pub intact_since: Option<Timestamp>,
     /// Targets of startup tasks that the pod can run. [`Event::Capabilities`] reports changes.
     pub capabilities: Capabilities,
     /// Prefix of all nonces. No other core may ever use the same.

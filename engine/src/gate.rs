@@ -9,6 +9,7 @@ mod candidacy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_config::Schedule;
@@ -22,13 +23,16 @@ use jiff::Timestamp;
 use crate::core::{CallRequest, Kind};
 use crate::history;
 use crate::member::Member;
-use crate::runs::{Attempt, NextStep, Outcome, Run, saturating_add, truncate_to_ms};
+use crate::runs::{Attempt, NextStep, Outcome, Run, elapsed, saturating_add, truncate_to_ms};
 use crate::safeguards::{Rule, Rules};
 use crate::silent_runs::HeartbeatMonitor;
 use crate::startup::{
     Capabilities, Delegation, RuntimeEnvironment, StartupPlan, StartupRuns, Task, TaskPod,
     TaskStep, is_outdated,
 };
+
+/// Maximum wait for the operator to compare the build of a container that runs.
+const IMAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl StartupPlan {
     /// Returns whether the gate can open when the tasks in `done` are done. A task with `gate: None` holds no pod back.
@@ -56,6 +60,8 @@ pub struct StartupGate {
     plan: StartupPlan,
     /// Whether `plan` comes from a file that has the pod's revision.
     is_planned: bool,
+    /// First time at which the pod could have run a task, while the operator did not know its build.
+    container_started: Option<Timestamp>,
     /// Runs by id. Those with `OncePerRevision` are copies from the ledger, and include other revisions.
     runs: StartupRuns,
     done: BTreeSet<String>,
@@ -88,6 +94,7 @@ impl StartupGate {
             capabilities: Capabilities::default(),
             plan: StartupPlan::default(),
             is_planned: false,
+            container_started: None,
             runs: StartupRuns::new(),
             delegated: BTreeMap::new(),
             reported_attempts: BTreeSet::new(),
@@ -146,6 +153,9 @@ impl StartupGate {
         let Ok(plan) = StartupPlan::with_rules(self.rules, file, &self.environment) else {
             return Vec::new();
         };
+        if self.awaits_image(file, &plan, now) {
+            return Vec::new();
+        }
         self.done.extend(plan.done_in_operator_state(file));
         self.is_reserve = is_outdated(file, &self.environment)
             && file.schedules.iter().any(Schedule::repeats_after_deploy);
@@ -161,6 +171,21 @@ impl StartupGate {
         self.plan = plan;
         self.is_planned = true;
         calls
+    }
+
+    /// Returns whether the tasks of the pod may still change. A success of the same tag must not open the gate before the
+    /// operator has compared the builds. A pull may take any time, so the wait counts from the start of the container.
+    fn awaits_image(&mut self, file: &AgentFile, plan: &StartupPlan, now: Timestamp) -> bool {
+        let revision = file.revisions.get(self.environment.hash());
+        if self.is_planned || !revision.is_some_and(|revision| revision.awaits_image) {
+            return false;
+        }
+        let mut tasks = plan.tasks_with(StartupRun::OncePerRevision);
+        if tasks.any(|task| self.capabilities.can_run(&task.startup.target)) {
+            self.container_started.get_or_insert(now);
+        }
+        self.container_started
+            .is_none_or(|started| elapsed(started, now) < IMAGE_TIMEOUT)
     }
 
     fn record_finished_tasks(&mut self, plan: &StartupPlan, now: Timestamp) {
@@ -330,6 +355,10 @@ impl StartupGate {
             if !is_done(task) && (is_waiting || !is_finished(task)) {
                 ids.insert(task.id());
                 ids.extend(task.related_ids(&self.runs, &self.member.workload, now));
+            } else if is_done(task) {
+                // After a rollback, no other pod is left to report that such a run was stopped.
+                let others = task.open_runs_of_others(&self.runs, now);
+                ids.extend(others.map(|run| run.id.clone()));
             }
         }
         Vec::from_iter(ids)
@@ -376,12 +405,10 @@ impl StartupGate {
     ) -> impl Iterator<Item = (String, BTreeSet<AwaitedPod>)> {
         self.plan.tasks.iter().map(move |task| {
             let id = task.id();
-            if self.done.contains(&id) {
-                return (id, BTreeSet::new());
-            }
-            let others = task.open_runs_of_others(&self.runs, now);
-            let pods = others
-                .chain(self.runs.get(&id))
+            let own = self.runs.get(&id).filter(|_| !self.done.contains(&id));
+            let pods = task
+                .open_runs_of_others(&self.runs, now)
+                .chain(own)
                 .filter_map(Run::awaited_pod)
                 .cloned()
                 .collect();
@@ -399,7 +426,10 @@ impl StartupGate {
             let step = if let Some(workload) = self.delegated.get(&id) {
                 TaskStep::Delegated(Delegation::Done(workload))
             } else if self.done.contains(&id) {
-                return task.done_status(run);
+                return match task.blocking_run(&self.runs, now) {
+                    Some(other) => task.blocked_status(run, other, now),
+                    None => task.done_status(run),
+                };
             } else {
                 self.next_step(task, now)
                     .unwrap_or(TaskStep::Own(NextStep::Claim(1)))

@@ -8,11 +8,13 @@
 //! * `outcome`: the result of an attempt
 //! * [`missing_route`]: runs whose route only some workloads have
 //! * `rounds`: further attempts at a startup task that has failed
+//! * `stops`: attempts whose work may continue after their end
 
 pub mod missing_route;
 mod outcome;
 mod retry;
 mod rounds;
+mod stops;
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,11 +38,15 @@ use missing_route::Routing;
 pub use outcome::{Outcome, OutcomeKind, Output};
 pub use retry::{NextStep, Policy};
 pub use rounds::Round;
+pub(crate) use stops::Stop;
 
 /// Reason of an attempt whose app has provably ended, if its schedule has `onInterrupt: Retry`.
 pub const INTERRUPTED: &str = "Interrupted";
 /// Reason of an attempt whose answer does not say whether the work is done. Its run ends as unknown.
 pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";
+
+/// Reason of an attempt that has reached the app, and has ended without an answer.
+pub const CONNECTION_BROKE: &str = "ConnectionBroke";
 
 /// Reason of an attempt whose command was stopped at its timeout.
 pub const COMMAND_TIMED_OUT: &str = "CommandTimedOut";
@@ -90,6 +96,9 @@ pub struct ClaimData {
     /// For a startup task: the number of its revision in each workload that has it, by the UID of the workload.
     #[serde(default, skip_serializing_if = "is_default")]
     pub revision_numbers: BTreeMap<String, u64>,
+    /// For a startup task: its key in the agent's file, which decides whether a stop of this attempt still blocks it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub block_key: Option<String>,
 }
 
 impl ClaimData {
@@ -141,6 +150,7 @@ pub struct Run {
     routing: Option<Box<Routing>>,
     round: Option<Box<Round>>,
     revision_numbers: BTreeMap<String, u64>,
+    block_key: Option<String>,
     /// Whether the record has a final failure, so that the ledger refuses further attempts. For startup tasks, only
     /// a ledger up to 0.2.0 has one.
     is_sealed: bool,
@@ -204,6 +214,7 @@ impl Run {
             routing: None,
             round: None,
             revision_numbers: BTreeMap::new(),
+            block_key: None,
             is_sealed: false,
             has_unanswered_retry: false,
             rules: Rules::default(),
@@ -266,6 +277,7 @@ impl Run {
             self.routing.clone_from(&claim.routing);
             self.round.clone_from(&claim.round);
             self.revision_numbers.clone_from(&claim.revision_numbers);
+            self.block_key.clone_from(&claim.block_key);
         }
         self.is_sealed = record.results.iter().any(is_final_failure);
         self.has_unanswered_retry = RecordId::is_startup(&record.id)
@@ -361,6 +373,7 @@ impl Run {
         }
         self.routing.clone_from(&claim.routing);
         self.revision_numbers.clone_from(&claim.revision_numbers);
+        self.block_key.clone_from(&claim.block_key);
 
         self.mark_claiming(attempt);
         self.set_origin(claim.at, &claim.pod);
@@ -393,18 +406,6 @@ impl Run {
                 now < attempt.deadline || self.needs_ledger_read(now)
             }
             Some(_) | None => false,
-        }
-    }
-
-    /// Returns whether the latest attempt was stopped at its timeout or for its memory, or has passed its deadline
-    /// without a result.
-    pub(crate) fn was_stopped(&self, now: Timestamp) -> bool {
-        match &self.last {
-            Some((_, AttemptStage::Finished(outcome))) => {
-                [COMMAND_TIMED_OUT, COMMAND_OUT_OF_MEMORY].contains(&outcome.reason.as_str())
-            }
-            Some((_, AttemptStage::Started { .. })) => !self.is_open(now),
-            Some((_, AttemptStage::Claiming | AttemptStage::Abandoned)) | None => false,
         }
     }
 

@@ -79,6 +79,8 @@ cabloy_redlock::rules! {
         NoOverlap,
         /// A tick does not run later than its catch-up window allows.
         CatchUpWindow,
+        /// The latest tick runs after its window only if most masters have kept their data since before it.
+        LatestNeedsIntactMasters,
         /// An edit of a schedule takes effect as soon as the files arrive, also during a term.
         EditAtOnce,
         /// When a schedule is edited, its current runs and claims continue.

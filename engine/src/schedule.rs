@@ -100,6 +100,10 @@ pub struct ActiveSchedule {
     held_until: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
+    /// Time since which the ledger has each run of this resource. `None` if the masters may hide a loss.
+    complete_since: Option<Timestamp>,
+    /// Number of missed ticks that no step has reported yet.
+    unreported_misses: u64,
     /// Latest tick that waits for the open run instead of being skipped, because that run had started late.
     deferred_tick: Option<Timestamp>,
     /// Rows for the history that the caller has not taken yet.
@@ -186,11 +190,10 @@ fn requeue_unclaimed_ticks(
 
 fn policy(schedule: &Schedule) -> Policy {
     Policy {
-        timeout: Duration::from_millis(schedule.timeout_ms),
+        timeout: schedule.timeout(),
         retry: schedule.retry.clone(),
         on_timeout: schedule.on_timeout,
         on_interrupt: schedule.on_interrupt,
-        is_timeout_final: false,
     }
 }
 
@@ -271,6 +274,8 @@ impl ActiveSchedule {
             next: None,
             held_until: None,
             leading_since: now,
+            complete_since: None,
+            unreported_misses: 0,
             deferred_tick: None,
             rows: Vec::new(),
             schedule,

@@ -2,23 +2,24 @@
 //!
 //! A task runs only on the code that it belongs to. So a pod knows only the tasks of its own revision.
 //!
+//! * `blocks`: stopped attempts, after which only a person starts the next one
 //! * `capabilities`: the targets that the pod can run now
 //! * `order`: the tasks that a task waits for
 //! * `other_revisions`: what the agent's file says about the same task in other releases and workloads
 //! * `next_step`: whether this pod runs a task now, waits, or leaves it to others
 //! * `status`: the same in words
 
+mod blocks;
 mod capabilities;
 mod next_step;
 mod order;
 mod other_revisions;
 mod status;
 
-use std::time::Duration;
-
-use cabloy_crds::agent_config::{AgentFile, Revision, Startup, Target};
+use cabloy_crds::agent_config::{AgentFile, Revision, Startup};
 use cabloy_crds::enums::{OnTimeout, StartupRun};
 
+pub use self::blocks::Blocks;
 pub use self::capabilities::Capabilities;
 pub use self::next_step::StartupRuns;
 pub(crate) use self::next_step::{Delegation, TaskPod, TaskStep};
@@ -81,20 +82,23 @@ impl Task {
     pub fn policy(&self) -> Policy {
         policy(&self.startup)
     }
+
+    pub(crate) fn blocks(&self) -> Blocks<'_> {
+        Blocks {
+            startup: &self.startup,
+            has_no_ready_pod: self.has_no_ready_pod,
+        }
+    }
 }
 
 /// Returns the settings for the attempts of a task. An attempt without a result is retried, because the task must be
-/// done. But a migration command that has timed out could be applied twice, so only a written `retry` repeats that.
-#[must_use]
-pub fn policy(startup: &Startup) -> Policy {
-    let is_migration_command =
-        startup.run == StartupRun::OncePerRevision && matches!(startup.target, Target::Command(_));
+/// done. [`Blocks`] has the exceptions.
+fn policy(startup: &Startup) -> Policy {
     Policy {
-        timeout: Duration::from_millis(startup.timeout_ms),
+        timeout: startup.timeout(),
         retry: startup.retry.clone(),
         on_timeout: OnTimeout::Retry,
         on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
-        is_timeout_final: is_migration_command && startup.has_default_retry,
     }
 }
 

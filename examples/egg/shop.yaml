@@ -9,7 +9,5 @@ spec:
     - name: report
       cron: "0 0 3 * * *"            # as in app/schedule/report.js
       timeZone: Asia/Shanghai        # egg uses the zone of the machine, and the default here is UTC
-      catchUp: {policy: Latest, window: 6h}
-      onInterrupt: Retry
       retry: {limit: 3}
       target: {http: {path: /schedules/report, idempotent: true}}

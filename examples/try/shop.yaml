@@ -24,8 +24,6 @@ spec:
     - name: nightly-backup
       cron: "0 3 * * *"
       timeZone: Asia/Shanghai
-      catchUp: {policy: Latest, window: 6h}
-      onInterrupt: Retry
       suspend: true
       target: {http: {path: /restock}}
   startups:

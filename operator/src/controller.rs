@@ -22,13 +22,14 @@ mod status;
 mod status_log;
 mod status_writer;
 mod triggers;
+mod waiting_deploys;
 
 use std::time::Duration;
 
 use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
 use cabloy_plan::{
-    BuildError, ClusterRef, ObservedState, Prepared, ReadError, Requests, StoredCluster,
-    ValidatedCluster, ValidationError, build_requests,
+    BuildError, ClusterRef, LiveWorkload, ObservedState, Prepared, ReadError, Requests,
+    StoredCluster, ValidatedCluster, ValidationError, build_requests,
 };
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -121,6 +122,9 @@ async fn reconcile_steps(
     let is_paused = pause::is_paused(resource);
     pause::annotate_workloads(client, &context.stores, identity, is_paused).await;
     if is_paused {
+        for workload in &resource.workloads {
+            context.waiting_deploys.follow(client, identity, workload);
+        }
         tracing::debug!("changes nothing: annotation {PAUSED} pauses the resource");
         let hold = Hold::Paused;
         let message = format!(
@@ -162,6 +166,13 @@ async fn run_steps(
         &resource.workloads,
     )
     .await?;
+    for (workload, live) in &observed.workloads {
+        // The refusal may be written a moment later.
+        let may_wait = |live: &LiveWorkload| live.awaits_injection() || !live.is_observed();
+        if live.as_ref().is_some_and(may_wait) {
+            context.waiting_deploys.follow(client, identity, workload);
+        }
+    }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
     let requests = Requests {

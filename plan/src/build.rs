@@ -18,6 +18,8 @@ mod password_changes;
 mod port_detection;
 mod pre_stop;
 mod probes;
+mod request_times;
+mod resource_identity;
 mod role_config_map;
 mod role_moves;
 mod secret_names;

@@ -90,10 +90,12 @@ pub(crate) fn task_texts(task: Option<&StartupTask>) -> serde_json::Result<Vec<S
     Ok(texts)
 }
 
-/// Returns whether a stored task has these settings. Files up to 0.5.0 lack `has_default_retry`, which is no edit.
+/// Returns whether a stored task has these settings. The fields that earlier files lack are no edit.
 pub(crate) fn has_same_settings(stored: &Startup, task: &Startup) -> bool {
     let stored = Startup {
         has_default_retry: task.has_default_retry,
+        default_timeout_ms: task.default_timeout_ms,
+        block_key: task.block_key.clone(),
         ..stored.clone()
     };
     stored == *task

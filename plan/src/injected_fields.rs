@@ -4,18 +4,18 @@
 //! and removes nothing else. If that `ConfigMap` is lost, the names of the fields identify them.
 
 use cabloy_crds::{
-    names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, REPLACED_NODE_OPTIONS, STARTED_PATH},
+    names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, REPLACED_NODE_OPTIONS, STARTED_PATH, WAIT_DIR},
     object_names::{
         APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,
         FORMER_SECRETS_VOLUME, HEADER_SECRET_VOLUME, INJECTED_FIELDS, NOTIFY_VOLUME,
-        SECRETS_CHANGED_AT, SECRETS_VOLUME, SIGNING_VOLUME, STATE_VOLUME,
+        SECRETS_CHANGED_AT, SECRETS_VOLUME, SIGNING_VOLUME, STATE_VOLUME, WAIT_VOLUME,
     },
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use crate::{
-    former,
+    env_from, former,
     workload::{LiveWorkload, has_name},
 };
 
@@ -66,7 +66,9 @@ impl InjectedFields {
         };
         let app = |container: &Value| {
             let mounts = select(container, "volumeMounts", &is_our_volume);
-            mounts.iter().find(|mount| has_name(mount, BOOT_VOLUME))?;
+            mounts
+                .iter()
+                .find(|mount| has_name(mount, BOOT_VOLUME) || has_name(mount, WAIT_VOLUME))?;
             let env = select(container, "env", &is_our_variable);
             let mut app = json!({ "name": container["name"], "env": env, "volumeMounts": mounts });
             let hook = &container["lifecycle"]["preStop"];
@@ -82,6 +84,9 @@ impl InjectedFields {
         };
         let annotations = [BOOT_CONFIG_MAP, SECRETS_CHANGED_AT]
             .map(|key| (key, metadata["annotations"][key].clone()));
+        // The app's container comes first.
+        let mut containers: Vec<_> = items(pod, "containers").iter().filter_map(app).collect();
+        containers.sort_by_key(is_waiting);
         let is_agent = |container: &Value| has_name(container, AGENT_CONTAINER);
         Self(json!({
             "metadata": {
@@ -90,7 +95,7 @@ impl InjectedFields {
             },
             "spec": {
                 "initContainers": select(pod, "initContainers", &is_agent),
-                "containers": items(pod, "containers").iter().filter_map(app).collect::<Value>(),
+                "containers": containers,
                 "volumes": select(pod, "volumes", &is_our_volume),
             },
         }))
@@ -113,6 +118,28 @@ impl InjectedFields {
             .iter()
             .flat_map(|container| items(container, "env"))
             .any(|variable| has_name(variable, REPLACED_NODE_OPTIONS))
+    }
+
+    /// Returns whether a further container waits for the migrations.
+    pub(crate) fn holds(&self, container: &str) -> bool {
+        self.container(container).is_some_and(is_waiting)
+    }
+
+    /// Returns whether a container keeps the flags that `envFrom` sets in `NODE_OPTIONS`.
+    pub(crate) fn appends_flags(&self, container: &str) -> bool {
+        let mut variables = self
+            .container(container)
+            .into_iter()
+            .flat_map(|ours| items(ours, "env"));
+        variables.any(|variable| {
+            let flags = variable["value"].as_str().unwrap_or_default();
+            has_name(variable, "NODE_OPTIONS") && flags.ends_with(env_from::REFERENCE)
+        })
+    }
+
+    fn container(&self, name: &str) -> Option<&Value> {
+        let all = items(&self.0["spec"], "containers");
+        all.iter().find(|container| has_name(container, name))
     }
 
     /// Removes the fields from a workload. Fields that somebody has edited stay.
@@ -201,11 +228,18 @@ impl InjectedFields {
 
 fn is_our_variable(variable: &Value) -> bool {
     let value = variable["value"].as_str().unwrap_or_default();
-    let loads_preload =
-        has_name(variable, "NODE_OPTIONS") && value.starts_with(&format!("--require {BOOT_DIR}/"));
+    let loads_script = has_name(variable, "NODE_OPTIONS")
+        && [BOOT_DIR, WAIT_DIR]
+            .iter()
+            .any(|dir| value.starts_with(&format!("--require {dir}/")));
     has_name(variable, "CABLOY_BOOT_DIR")
         || has_name(variable, REPLACED_NODE_OPTIONS)
-        || loads_preload
+        || loads_script
+}
+
+fn is_waiting(container: &Value) -> bool {
+    let mounts = items(container, "volumeMounts");
+    mounts.iter().any(|mount| has_name(mount, WAIT_VOLUME))
 }
 
 fn is_our_volume(item: &Value) -> bool {
@@ -218,6 +252,7 @@ fn is_our_volume(item: &Value) -> bool {
         SECRETS_VOLUME,
         SIGNING_VOLUME,
         STATE_VOLUME,
+        WAIT_VOLUME,
     ];
     names.contains(&name)
         || name.starts_with(APP_CONFIG_VOLUME)

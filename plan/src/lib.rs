@@ -12,6 +12,7 @@ mod adopted_clients;
 mod boot_connections;
 mod build;
 mod config_map_refs;
+mod env_from;
 mod error;
 mod former;
 mod injected_fields;
@@ -41,6 +42,7 @@ pub use build::{
     pods_in_the_way, pods_on_old_server, progress, refusal_hint, undeclared_ports,
     unfollowed_roles,
 };
+pub use env_from::env_config_maps;
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;
 pub use injected_fields::InjectedFields;

@@ -92,6 +92,8 @@ pub struct ObservedState {
     pub claimed: BTreeSet<WorkloadRef>,
     /// Names of other resources that have claimed one of the workloads, by UID.
     pub claimants: BTreeMap<String, String>,
+    /// Keys of the existing `ConfigMaps` in the `envFrom` of the workloads, by name.
+    pub env_keys: BTreeMap<String, BTreeSet<String>>,
     /// Revisions of the workloads.
     pub revisions: Vec<ObservedRevision>,
     /// Revisions without the injected fields. They are read only if a startup task gates the pods.

@@ -7,6 +7,7 @@
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
+use cabloy_crds::digest::hex;
 use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::task_id::{TaskId, TaskRevision};
@@ -66,8 +67,15 @@ pub fn settle_requests(
         let stored = known
             .extract_if(.., |receipt| receipt.request == key)
             .next();
+        let is_new = stored.is_none();
         let mut receipt =
             stored.unwrap_or_else(|| accept(request, *was_accepted, file, identity, observed));
+        if is_new
+            && receipt.state == RequestState::Open
+            && let Request::Rerun(task, id) = request
+        {
+            lift_block(file, task, id);
+        }
         receipt.withdrawn = false;
         if receipt.state == RequestState::Open {
             let state = match request {
@@ -119,7 +127,9 @@ fn settle_job_requests(file: &mut AgentFile, requests: &CheckedRequests, observe
 
 fn set_state(receipt: &mut Receipt, state: Result<RequestState, Abandoned>) {
     receipt.state = state.unwrap_or(RequestState::Abandoned);
-    receipt.message = state.err().map(|why| why.to_string());
+    if let Err(why) = state {
+        receipt.message = Some(why.to_string());
+    }
     if receipt.state != RequestState::Open {
         receipt.finished_shards.clear();
     }
@@ -218,6 +228,18 @@ fn follow_runs(
     }
 }
 
+/// Gives a task a new key, so that the attempts that were stopped so far no longer block it.
+fn lift_block(file: &mut AgentFile, task: &str, rerun: &str) {
+    if let Some(startup) = file
+        .startups
+        .iter_mut()
+        .find(|startup| startup.name == task)
+        && let Some(key) = &mut startup.block_key
+    {
+        *key = hex(&[key.as_bytes(), rerun.as_bytes()], 8);
+    }
+}
+
 /// Binds a rerun to the newest revisions, and returns its state.
 fn follow_rerun(
     receipt: &mut Receipt,
@@ -230,21 +252,27 @@ fn follow_rerun(
         .filter(|(name, _)| *name == task)
         .map(|(_, code)| code.clone())
         .collect();
-    if receipt.revisions.is_empty() {
-        receipt.revisions.extend(newest);
-        return Ok(RequestState::Open);
-    }
-
-    let ended = observed
+    let reported = observed
         .reports
         .values()
         .filter_map(PollResult::status)
         .flat_map(|agent| &agent.startups)
-        .filter(|status| {
-            status.name == task
-                && [StartupState::Done, StartupState::Failed].contains(&status.state)
-        });
+        .filter(|status| status.name == task);
     let done = file.operator_state.startups.get(task).into_iter().flatten();
+    if receipt.revisions.is_empty() {
+        // After a rollback, the person means the block. The old migration may fail on the newer database.
+        let is_blocked = reported.clone().any(|status| status.is_blocked);
+        let is_due = |code: &String| !is_blocked || done.clone().all(|finished| finished != code);
+        receipt.revisions.extend(newest.into_iter().filter(is_due));
+        if is_blocked && receipt.revisions.is_empty() {
+            receipt.message = Some("the block is lifted, and nothing had to run".to_owned());
+            return Ok(RequestState::Finished);
+        }
+        return Ok(RequestState::Open);
+    }
+
+    let ended = reported
+        .filter(|status| [StartupState::Done, StartupState::Failed].contains(&status.state));
     let ended: Vec<_> = ended
         .map(|status| &status.revision)
         .chain(done)

@@ -7,6 +7,7 @@ mod calendars;
 mod commands;
 mod config_merge;
 mod connection_secrets;
+mod default_timeouts;
 mod guard;
 mod headers;
 mod history;

@@ -364,6 +364,15 @@ impl LiveWorkload {
         };
         message("ReplicaFailure", "True").or_else(|| message("Progressing", "False"))
     }
+
+    /// Returns whether the chart's policy has refused the newest `ReplicaSet`, because it lacks the injected fields.
+    #[must_use]
+    pub fn awaits_injection(&self) -> bool {
+        self.list("/status/conditions").iter().any(|condition| {
+            let message = condition["message"].as_str().unwrap_or_default();
+            condition["reason"] == "ReplicaSetCreateError" && message.contains(".injected-first")
+        })
+    }
 }
 
 /// Progress of a rollout.

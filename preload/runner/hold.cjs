@@ -95,6 +95,8 @@ function waitForMigrations(main, tasks) {
 
 function start() {
   if (process.env[MARKER] || !require('worker_threads').isMainThread) return;
+  // A runner that gets this file from somewhere must not start runners, which would do the same without end.
+  if (process.argv.includes(LOCK)) return;
   const main = mainAncestorOfSelf();
   if (!main) return;
 

@@ -63,6 +63,7 @@ const VARIABLES = {
  * @property {string} id All attempts of a run share it.
  * @property {string} deadline
  * @property {number} leftMs Time until that deadline.
+ * @property {number} [minLeftMs] Part of that time which the attempt must get. A startup probe may cut the rest.
  * @property {string[]} fifos Files in the state folder for its output.
  */
 
@@ -196,7 +197,7 @@ function makeRoom(latestStart) {
 /** @type {(attempt: Attempt) => Promise<Reply>} */
 async function run(attempt) {
   const { call } = attempt;
-  const stopAt = Date.now() + call.leftMs - GRACE_MS - MARGIN_MS;
+  let stopAt = Date.now() + call.leftMs - GRACE_MS - MARGIN_MS;
   // A cancelled run has ended for the ledger, but its processes have some seconds left.
   const ending = [...open].filter(other => other.call.name === call.name && other.command && other.command.stopCause);
   await Promise.all(ending.map(other => other.reply));
@@ -207,8 +208,12 @@ async function run(attempt) {
   if (!Object.keys(commands).includes(call.command)) return { end: 'unknownCommand' };
   if (isDraining()) return { end: 'deferred', why: 'the pod shuts down' };
   if (attempt.isCancelled || Date.now() >= stopAt) return { end: 'deferred', why: 'an earlier run was still ending' };
-  const obstacle = beforeBoot.includes(call.command) && !mayBoot() && makeRoom(startupSeconds - call.leftMs / 1000);
-  if (obstacle) return obstacle;
+  if (beforeBoot.includes(call.command) && !mayBoot()) {
+    const obstacle = makeRoom(startupSeconds - Math.min(call.leftMs, call.minLeftMs || Infinity) / 1000);
+    if (obstacle) return obstacle;
+    const probeLeftMs = (startupSeconds - headStart - process.uptime()) * 1000;
+    stopAt = Math.min(stopAt, Date.now() + probeLeftMs - GRACE_MS - MARGIN_MS);
+  }
   const slots = memory.slots();
   if (slots && slots.used >= slots.total) {
     return { end: 'deferred', why: "the container's memory limit has no room for another command" };

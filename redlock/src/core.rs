@@ -304,6 +304,8 @@ struct Node {
     incarnation: Option<Incarnation>,
     /// Time at which the agent learned that the node is amnesiac, or `None` if it is not.
     amnesiac_since: Option<Instant>,
+    /// Time by the agent's clock since which the node is intact, in nanoseconds. It may precede the start of that clock.
+    intact_since: Option<i128>,
     clock: Clock,
     /// Newest command that the node replied to. Replies to older commands are out of date.
     newest_call: CallId,
@@ -612,6 +614,9 @@ impl Core {
         node.newest_call = id;
         // An amnesiac node does not vote, so its promise cannot outvote a leader.
         node.promised = if reply.intact { reply.promised } else { 0 };
+        node.intact_since = reply
+            .intact_for
+            .map(|span| i128::from(self.now.as_nanos()) - clocks::nanos(span));
         let kept_pace = node.read_clock(
             &self.timing,
             self.rules,

@@ -165,6 +165,8 @@ pub struct Reply {
     /// Whether the data was written under the current run id of the server. If not, the node is *amnesiac*: it does not
     /// vote, and its data is old.
     pub intact: bool,
+    /// Minimum time for which the node has been intact with this incarnation. `None` if it may hide a restart.
+    pub intact_for: Option<Duration>,
     /// The highest promise in the node's data.
     pub promised: u64,
     /// Whether an agent has led with this data: it has renewed its lock here or put a record. Only the loss of

@@ -337,6 +337,8 @@ impl ModelNode {
         let reply = Reply {
             incarnation: self.incarnation(),
             intact: self.intact(),
+            // A time in the state would multiply the states that a model checker visits.
+            intact_for: None,
             promised: self.state.promised,
             led: self.state.led,
             owner: self.owner(now).map(|value| {

@@ -183,6 +183,12 @@ describe('the runner', { concurrency: true }, () => {
     assert.deepEqual(await pod.run({ command: 'migrate', leftMs: 300000 }), { end: 'exited', code: 0, line: '' });
   });
 
+  test('starts a migration with a default timeout, and stops it before the startup probe would', async context => {
+    const pod = await start(context, { migrate: ['sleep', '60'] }, { beforeBoot: ['migrate'], startupSeconds: 15 });
+    const reply = await pod.run({ command: 'migrate', leftMs: 86400000, minLeftMs: 1000 });
+    assert.deepEqual([reply.end, reply.cause], ['stopped', 'timeout']);
+  });
+
   test('gives the grace period also to a startup task that runs beside the app', async context => {
     const pod = await start(context, { fill: ['sh', '-c', 'touch draining; sleep 1'] });
     assert.deepEqual(await pod.run({ command: 'fill' }), { end: 'exited', code: 0, line: '' });

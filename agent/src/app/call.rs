@@ -7,6 +7,7 @@ use crate::app::trace_context::Context;
 use cabloy_crds::agent_config::Target;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::task_id::TaskId;
+pub(crate) use cabloy_engine::runs::CONNECTION_BROKE;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 use jiff::Timestamp;
 use std::time::Duration;
@@ -19,9 +20,6 @@ const NOT_REACHED_PAUSE: Duration = Duration::from_millis(500);
 
 /// Reason of an attempt that lacks the value of a header.
 pub(crate) const MISSING_SECRET: &str = "MissingSecret";
-
-/// Reason of an attempt whose connection broke before the response was complete.
-pub(crate) const CONNECTION_BROKE: &str = "ConnectionBroke";
 
 /// Reason of an attempt that could not connect to the app.
 pub(crate) const NO_CONNECTION: &str = "NoConnection";
@@ -54,6 +52,8 @@ pub struct Call {
     pub is_query: bool,
     /// Whether the app should remember the run for days, so that a repair leaves out its finished parts.
     pub is_rare: bool,
+    /// Time that the attempt must get, in milliseconds, if a startup probe may end it before its deadline.
+    pub min_timeout_ms: Option<u64>,
     /// Whether the outcome has the start of the app's answer.
     pub keeps_output: bool,
     /// Position in the trace of the run.

@@ -26,6 +26,7 @@ pub(super) struct TermState {
     pub(super) claim_until: AtomicU64,
     /// Time of day minus time since boot, in nanoseconds. It comes from the median of the masters' clocks.
     pub(super) time_offset: AtomicI64,
+    pub(super) intact_since: Option<Timestamp>,
     pub(super) records: RwLock<Records>,
 }
 
@@ -67,6 +68,12 @@ impl Term {
     #[must_use]
     pub fn time(&self) -> Timestamp {
         time_of_day(self.0.time_offset.load(Ordering::Acquire))
+    }
+
+    /// Returns the time since which most masters have kept their data, if they tell.
+    #[must_use]
+    pub fn intact_since(&self) -> Option<Timestamp> {
+        self.0.intact_since
     }
 
     /// Returns all records: those that the fenced read returned, and those written since.

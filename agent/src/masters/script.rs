@@ -401,9 +401,10 @@ fn parse(answer: Value) -> RedisResult<(Reply, Value)> {
         i64,
         u64,
         u64,
+        Option<u64>,
         Value,
     );
-    let (accepted, run, mark, flags, promised, owner, left, seconds, micros, body) =
+    let (accepted, run, mark, flags, promised, owner, left, seconds, micros, intact_for, body) =
         CommonReply::from_redis_value(answer)?;
     let owner = owner.map(|value| {
         // `PTTL` is negative for a lock that never expires.
@@ -416,6 +417,7 @@ fn parse(answer: Value) -> RedisResult<(Reply, Value)> {
             mark: mark.into(),
         },
         intact: flags & 1 != 0,
+        intact_for: intact_for.map(Duration::from_secs),
         led: flags & 2 != 0,
         is_full: flags & 4 != 0,
         promised,

@@ -70,13 +70,16 @@ async fn readyz(State(overview): State<Arc<Overview>>) -> Response {
 }
 
 /// Answers the startup probe that keeps the liveness probe away from a migration. After the migration, the app has the
-/// `delay` of its liveness probe for its start, in seconds.
+/// `delay` of its liveness probe for its start, in seconds. A further container gets all of its `fullDelay`, because the
+/// agent cannot see when it is up.
 async fn started(State(overview): State<Arc<Overview>>, RawQuery(query): RawQuery) -> Response {
-    let delay = query.and_then(|query| query.strip_prefix("delay=")?.parse().ok());
-    let delay = std::time::Duration::from_secs(delay.unwrap_or_default());
+    let query = query.unwrap_or_default();
+    let (parameter, seconds) = query.split_once('=').unwrap_or_default();
+    let delay = std::time::Duration::from_secs(seconds.parse().unwrap_or_default());
     let pod = &overview.pod;
+    let is_up = parameter == "delay" && takes_calls(&pod.app.borrow());
     match pod.commands.time_since_release() {
-        Some(time) if time >= delay || takes_calls(&pod.app.borrow()) => "ok\n".into_response(),
+        Some(time) if time >= delay || is_up => "ok\n".into_response(),
         Some(_) => (StatusCode::SERVICE_UNAVAILABLE, "the app starts\n").into_response(),
         None => (
             StatusCode::SERVICE_UNAVAILABLE,

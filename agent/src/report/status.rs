@@ -63,7 +63,7 @@ impl Overview {
             problems.extend(self.runs.traces.problem());
         }
         problems.extend(board.warm_up_problem.clone());
-        problems.extend(startup_problems(&board.startups));
+        problems.extend(startup_problems(&board.startups, self.runs.pod.time()));
         problems.extend(self.pod_problems(&config));
         problems.extend(self.duty_problems());
         problems.extend(silent_startups(&board.startups, place));

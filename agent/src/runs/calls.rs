@@ -13,7 +13,7 @@ use cabloy_engine::core::{CallRequest, Event, Kind, Success};
 use cabloy_engine::history;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, NextStep, Outcome, Run, saturating_add};
-use cabloy_engine::startup;
+use cabloy_engine::startup::Blocks;
 use jiff::Timestamp;
 use tokio::sync::mpsc;
 use tracing::{Instrument as _, Span};
@@ -106,7 +106,7 @@ pub(crate) fn finish_startup(
         None => run.mark_unanswered(&attempt.nonce),
     }
     let end = outcome.map_or(attempt.deadline, |outcome| outcome.at);
-    let NextStep::Finished(ending) = run.next(&startup::policy(startup), end) else {
+    let NextStep::Finished(ending) = Blocks::new(&loaded.file, startup).next(&run, end) else {
         return;
     };
 
@@ -266,7 +266,10 @@ pub(crate) fn build_call(
         ..
     } = request;
     let cluster = &loaded.file.cluster;
+    let mut tasks = loaded.file.startups.iter();
+    let task = tasks.find(|task| kind == Kind::Startup && task.name == *name);
     Call {
+        min_timeout_ms: task.map(|task| task.timeout_ms),
         context: runs.traces.context(cluster, &name, &run, &attempt.nonce),
         cluster: cluster.clone(),
         kind: match kind {

@@ -257,6 +257,7 @@ impl Sender {
             redis_limit: &limit,
         };
         let call = Call {
+            min_timeout_ms: None,
             cluster: "prod/shop".into(),
             kind: "schedule",
             name: "nightly".into(),

@@ -98,12 +98,12 @@ groups:
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (
-            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"DataNotMoved|StartupSilent|ImageChanged|StartupBypassed|NativeStartupFailed|SecretRejected|RedisConfiguration|LostMemory|StateLost|MastersMissing|RedisEvicts|RedisFull|RedisBusy|RedisCrowded|KeyspaceShared|NoRunner|NodeOptionsOverridden|AgentTaskPaused|WorkerDied|FrameworkUnsupported|NoAnswer|MissingSigningKey|InvalidSigningKey|SpansNotExported|OutdatedLeader|QueueStuck|JobsFailing|JobStalling|QueuesUnknown|BadTrigger|SuspensionLost|InstanceLocked|NotGuarded|SchedulesRestored|ScheduleMissing|NotTakenOver|Other"}
+            cabloy_agent_problems{namespace!="", cabloy_io_cluster!="", reason=~"DataNotMoved|StartupBlocked|StartupSlow|StartupSilent|ImageChanged|StartupBypassed|NativeStartupFailed|SecretRejected|RedisConfiguration|LostMemory|StateLost|MastersMissing|RedisEvicts|RedisFull|RedisBusy|RedisCrowded|KeyspaceShared|NoRunner|NodeOptionsOverridden|AgentTaskPaused|WorkerDied|FrameworkUnsupported|NoAnswer|MissingSigningKey|InvalidSigningKey|SpansNotExported|OutdatedLeader|QueueStuck|JobsFailing|JobStalling|QueuesUnknown|BadTrigger|SuspensionLost|InstanceLocked|NotGuarded|SchedulesRestored|ScheduleMissing|NotTakenOver|Other"}
           )
           or max by (namespace, cabloy_io_cluster, reason) (
             label_replace(
               label_replace(
-                cabloy_operator_problems{job="cabloy-operator", namespace="cabloy-system", reason=~"DataNotMoved|StartupSilent|ImageChanged|StartupBypassed|NativeStartupFailed|SecretRejected|RedisConfiguration|LostMemory|StateLost|MastersMissing|RedisEvicts|RedisFull|RedisBusy|RedisCrowded|KeyspaceShared|NoRunner|NodeOptionsOverridden|AgentTaskPaused|WorkerDied|FrameworkUnsupported|NoAnswer|MissingSigningKey|InvalidSigningKey|SpansNotExported|OutdatedLeader|QueueStuck|JobsFailing|JobStalling|QueuesUnknown|BadTrigger|SuspensionLost|InstanceLocked|NotGuarded|SchedulesRestored|ScheduleMissing|NotTakenOver|Other"},
+                cabloy_operator_problems{job="cabloy-operator", namespace="cabloy-system", reason=~"DataNotMoved|StartupBlocked|StartupSlow|StartupSilent|ImageChanged|StartupBypassed|NativeStartupFailed|SecretRejected|RedisConfiguration|LostMemory|StateLost|MastersMissing|RedisEvicts|RedisFull|RedisBusy|RedisCrowded|KeyspaceShared|NoRunner|NodeOptionsOverridden|AgentTaskPaused|WorkerDied|FrameworkUnsupported|NoAnswer|MissingSigningKey|InvalidSigningKey|SpansNotExported|OutdatedLeader|QueueStuck|JobsFailing|JobStalling|QueuesUnknown|BadTrigger|SuspensionLost|InstanceLocked|NotGuarded|SchedulesRestored|ScheduleMissing|NotTakenOver|Other"},
                 "cabloy_io_cluster", "$1", "resource", ".+/(.+)"
               ),
               "namespace", "$1", "resource", "(.+)/.+"

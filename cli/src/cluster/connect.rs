@@ -99,6 +99,26 @@ impl ClusterArgs {
         Kubectl(selection.chain(self.flags.all()).map(Into::into).collect())
     }
 
+    /// Runs a command in a pod of `workload`, such as `Deployment/shop`, and returns its output.
+    pub async fn exec(
+        &self,
+        namespace: &str,
+        workload: &str,
+        container: &str,
+        command: &[&str],
+    ) -> anyhow::Result<String> {
+        let exec = [
+            "exec",
+            "--namespace",
+            namespace,
+            workload,
+            "--container",
+            container,
+            "--",
+        ];
+        self.kubectl().output(&[&exec, command].concat()).await
+    }
+
     /// Connects to the cluster, directly or through kubectl.
     pub async fn connect(&self) -> Result<Cluster, Failure> {
         match Box::pin(self.connect_directly()).await {

@@ -4,6 +4,7 @@
 
 mod admission;
 mod effects;
+mod image_flags;
 mod missing_secret;
 mod moves;
 mod report;
@@ -220,6 +221,9 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
         &prepared.moves,
     ));
     rows.extend(workloads::port_warnings(&planned, &observed));
+    rows.extend(
+        image_flags::warnings(&args.cluster, &cluster.namespace, &observed, &prepared).await,
+    );
     workloads::check(&cluster, &planned, &observed, &prepared, &mut report).await;
     let in_file = input
         .manifest

@@ -257,6 +257,10 @@ async fn follow(
                     print("ok");
                     return args.print_result(id, "Done", "");
                 }
+                Progress::Needless(why) => {
+                    print(&format!("ok: {why}"));
+                    return args.print_result(id, "Done", why);
+                }
                 Progress::Failed(why) => {
                     args.print_styled(Styled::alarm("failed").then(format!(" {why}")));
                     let log = args.cluster.command(&log_arguments(&args.name));

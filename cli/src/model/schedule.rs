@@ -273,7 +273,9 @@ impl Schedule {
             target: "its bean, for each tenant".to_owned(),
             settings: plan.map(|plan| Settings {
                 retries: plan.retry.limit,
-                timeout: Duration::from_millis(plan.timeout_ms - plan.target.grace_ms()),
+                timeout: Duration::from_millis(
+                    plan.default_timeout_ms.unwrap_or(plan.timeout_ms) - plan.target.grace_ms(),
+                ),
                 overlap: plan.overlap,
             }),
             state: state_name(&evaluation, !status.results.is_empty()),

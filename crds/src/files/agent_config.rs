@@ -14,6 +14,7 @@ mod target;
 mod tracing;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 pub use commands::CommandsFile;
 pub use history::RunHistory;
@@ -63,6 +64,8 @@ pub struct AgentFile {
     pub cluster: String,
     /// Identity of the installation. Without it, agents do not notice others on the same Redis.
     pub installation: Option<Installation>,
+    /// Resource that the operator has built the file from.
+    pub resource: Option<Resource>,
     /// Connections that agents test.
     #[serde(rename = "unproved", default, skip_serializing_if = "is_default")]
     pub unverified: Vec<Unverified>,
@@ -120,6 +123,19 @@ pub struct AgentFile {
     /// Names of schedules that the file contains, but the agent cannot use. Their state must stay in the ledger.
     #[serde(skip)]
     pub unusable_schedules: BTreeSet<String>,
+}
+
+/// Identity of a resource. One that is deleted and created again may take over the files of its predecessor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Resource {
+    /// UID of the resource.
+    pub uid: String,
+    /// Time of the first file with this UID. An earlier tick runs only within its `catchUp.window`.
+    pub since: Timestamp,
+    /// Whether it has taken over the files, and with them the ledger, which has the tasks of the predecessor.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_predecessor: bool,
 }
 
 /// `leader.json`: fields of [`AgentFile`] that only the leader needs. They change while the app runs.
@@ -327,10 +343,16 @@ pub struct OperatorState {
     /// Finished revisions of each startup task.
     #[serde(default)]
     pub startups: BTreeMap<String, Vec<String>>,
-    /// For each startup task and revision of it, a digest of the image and the target that it runs. Agents do not use
-    /// them.
+    /// For each startup task and revision of it, a digest of the image's name and the target. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub startup_digests: BTreeMap<String, BTreeMap<String, String>>,
+    /// The same, as releases up to 0.6.0 store it. Their digest of `latest` covers the rollout too. The operator moves
+    /// these to `startup_digests`, so that such a release computes its own again after a rollback.
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_inputs: BTreeMap<String, BTreeMap<String, String>>,
+    /// For each startup task and revision of it, the `imageID` of each build that it stands for. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub startup_builds: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
     /// For each task with `OncePerPod`, the workloads in which it has succeeded. It is empty unless there are several.
     #[serde(default, skip_serializing_if = "is_default")]
     pub pod_startups: BTreeMap<String, BTreeSet<String>>,
@@ -505,6 +527,9 @@ pub struct Revision {
     /// Startup tasks of the revision, with the revision of each task.
     #[serde(default)]
     pub startups: BTreeMap<String, String>,
+    /// Whether `startups` may still change, because kubelet has not reported which build the pods run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub awaits_image: bool,
     /// Place of the revision in the history of its workload. Only revisions with startup tasks need it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<RevisionPosition>,
@@ -552,6 +577,7 @@ pub struct UnprobedPort {
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct Schedule {
     /// Unique name of the schedule in the cluster.
     pub name: String,
@@ -569,6 +595,8 @@ pub struct Schedule {
     pub jitter_ms: u64,
     /// Timeout of an attempt in milliseconds. No other attempt starts earlier, unless there is a result.
     pub timeout_ms: u64,
+    /// Longer timeout that replaces `timeout_ms`, which the stored hash of a paused schedule covers.
+    pub default_timeout_ms: Option<u64>,
     /// What happens to a run without a result before its deadline.
     pub on_timeout: OnTimeout,
     /// Retry policy for failed runs.
@@ -580,6 +608,11 @@ pub struct Schedule {
     /// The stored hash of a paused schedule covers this text, so this field and the following ones omit their defaults.
     #[serde(default, skip_serializing_if = "is_default")]
     pub catch_up: CatchUp,
+    /// Whether the latest tick also runs after the window of `catch_up`, if it provably has not run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub runs_latest: bool,
+    /// Last time at which a person has suspended, resumed or run the schedule. No leader may have seen that.
+    pub requested_at: Option<Timestamp>,
     /// Whether only a request suspends the schedule, and not the spec.
     #[serde(default, skip_serializing_if = "is_default")]
     pub suspended_by_request: bool,
@@ -631,6 +664,12 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Returns the timeout of an attempt.
+    #[must_use]
+    pub fn timeout(&self) -> Duration {
+        Duration::from_millis(self.default_timeout_ms.unwrap_or(self.timeout_ms))
+    }
+
     /// Removes all requests that came from annotations. A suspension in the spec stays.
     pub fn clear_requests(&mut self) {
         self.triggers.clear();
@@ -713,8 +752,15 @@ pub struct Startup {
     pub after: Vec<String>,
     /// What waits for this task.
     pub gate: Gate,
-    /// Timeout of an attempt in milliseconds.
+    /// Time that an attempt gets in any case, in milliseconds.
     pub timeout_ms: u64,
+    /// Longer timeout of a migration whose user has written none. A startup probe may leave less time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub default_timeout_ms: Option<u64>,
+    /// Each claim stores this key, and a stopped attempt blocks the task while the key is current. `cabloy run` changes
+    /// it. Without an operator there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub block_key: Option<String>,
     /// Retry policy for failed attempts.
     pub retry: Retry,
     /// Whether the user has written no `retry`. The kind of failure and the state of the app then decide too.
@@ -725,6 +771,14 @@ pub struct Startup {
     /// Reason why this agent cannot run the task. Its pod waits until another agent has done it.
     #[serde(skip)]
     pub unusable: Option<String>,
+}
+
+impl Startup {
+    /// Returns the timeout of an attempt.
+    #[must_use]
+    pub fn timeout(&self) -> Duration {
+        Duration::from_millis(self.default_timeout_ms.unwrap_or(self.timeout_ms))
+    }
 }
 
 /// `boot.json`: tells the preload script how to configure the app.

@@ -85,7 +85,7 @@ pub enum RunOn {
     AnyPod,
 }
 
-/// How often the task runs. `OncePerRevision`: in one pod, once for each image tag. `OncePerPod`: in each pod, whenever
+/// How often the task runs. `OncePerRevision`: in one pod, once for each build. `OncePerPod`: in each pod, whenever
 /// the pod starts. Default `OncePerRevision`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]

@@ -76,6 +76,12 @@ pub const REPLACED_NODE_OPTIONS: &str = "CABLOY_REPLACED_NODE_OPTIONS";
 /// Script in the boot `ConfigMap` that starts the runner of commands, and holds the app during a migration.
 pub const HOLD_FILE: &str = "hold.cjs";
 
+/// Folder with the boot files in a further container of the app's image. Its name tells that container from the app's.
+pub const WAIT_DIR: &str = "/etc/cabloy/wait";
+
+/// Script that holds such a container until the migrations are done.
+pub const WAIT_FILE: &str = "wait.cjs";
+
 /// Path on which the agent answers the startup probe that the operator adds for a migration.
 pub const STARTED_PATH: &str = "/started";
 

@@ -72,6 +72,9 @@ pub const CLAIMED_BY: &str = "cabloy.io/claimed-by";
 /// Annotation of a workload: `"false"` forbids resources to change it.
 pub const INJECT: &str = "cabloy.io/inject";
 
+/// Annotation of a Deployment that waits for the injected fields. Each new time makes Kubernetes try again.
+pub const RETRIED_AT: &str = "cabloy.io/retried-at";
+
 /// Annotation of a workload: the `deletionPolicy` that its resource has written, or that the resource is paused.
 pub const ON_DELETION: &str = "cabloy.io/on-deletion";
 
@@ -83,6 +86,9 @@ pub const BOOT_CONFIG_MAP: &str = "cabloy.io/boot";
 
 /// Volume of a pod with the boot `ConfigMap`. Only the containers of app and agent mount it.
 pub const BOOT_VOLUME: &str = "cabloy-boot";
+
+/// Volume with the same files, for further containers that only wait for the migrations.
+pub const WAIT_VOLUME: &str = "cabloy-wait";
 
 /// Volume of a pod with the passwords and certificates of the current Redis servers.
 pub const SECRETS_VOLUME: &str = "cabloy-secrets";
@@ -124,6 +130,9 @@ pub const REDIS_INPUTS: &str = "cabloy.io/redis-inputs";
 
 /// Annotation of a boot `ConfigMap`: hash of the user's settings for the workload and its agent.
 pub const WORKLOAD_INPUTS: &str = "cabloy.io/workload-inputs";
+
+/// Annotation of a boot `ConfigMap`: hash of the containers that wait, and of those whose `envFrom` sets flags.
+pub const CONTAINER_INPUTS: &str = "cabloy.io/container-inputs";
 
 /// Annotation that keeps Reloader from restarting pods when a `ConfigMap` changes.
 pub const RELOADER_IGNORE: &str = "reloader.stakater.com/ignore";

@@ -262,8 +262,8 @@ problems! {
         ///
         /// Correct `workloads[].container`. The message lists the containers of the workload.
         ContainerNotFound: Error, Operator, Operator, ClusterNotReady, None;
-        /// The manifest of a workload sets `NODE_OPTIONS` itself. New pods then start without the operator's scripts.
-        /// They wait for no migration and run no command, and those of a framework use the Redis of the image.
+        /// The manifest of a workload sets `NODE_OPTIONS` itself, so new pods would lack the operator's scripts. Its
+        /// deploy waits, or else its pods wait for no migration, run no command, and use the Redis of the image.
         ///
         /// Move its flags to `workloads[].nodeOptions`, and remove the variable from the manifest.
         NodeOptionsConflict: Error, Operator, Operator, ClusterNotReady, None;
@@ -294,12 +294,13 @@ problems! {
         /// Allow the agent's container, or write `agent.resources`. The message names the cause, which can also be an
         /// annotation of the workload that forbids the agent. The operator tries again every minute.
         WorkloadRefused: Error, Operator, Operator, ClusterNotReady, None;
-        /// A further container of the pod has the app's image. Only the app's own container waits for startup tasks, so
-        /// this one starts before a migration.
+        /// A further container of the pod has the app's image, and starts before a migration. It cannot wait if the
+        /// migration is no command before the app's start, if it sets `NODE_OPTIONS` in `env`, or if it is an init
+        /// container.
         ///
         /// If it takes jobs or uses the database, move it to a Deployment of its own, and add that to `workloads`.
         ContainerNotGated: Hint, Operator, Operator, None, None, [Caution];
-        /// `envFrom` of a workload may also set `NODE_OPTIONS`. The operator overrides that value, and these pods
+        /// A Secret in `envFrom` may also set `NODE_OPTIONS`. The operator overrides that value, and these pods
         /// cannot report whether there is one.
         ///
         /// If it does set the variable, move its flags to `workloads[].nodeOptions`.
@@ -378,6 +379,10 @@ problems! {
         ///
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
         RollingOut: Transient, Pods, Operator, ClusterNotReady, None, [Progress, LikelyEffect];
+        /// A Deployment starts no new pod, because the operator cannot add its fields. Its old pods continue to serve.
+        ///
+        /// Fix the other problem in the status. See `docs/reference/workloads.md#new-workloads`.
+        DeployWaiting: Error, Pods, Operator, ClusterNotReady, None, [LikelyEffect];
         /// Pods cannot be created, or do not become ready in time.
         ///
         /// Find the cause with `kubectl describe pod`, and deploy a fix. Undo the rollout only if the release has
@@ -410,22 +415,33 @@ problems! {
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`. See
         /// `docs/guides/migrations.md`.
         StartupRunning: Transient, App, Operator, ClusterNotReady, None, [Progress];
-        /// A startup task has used up its retries, or its command was stopped for its timeout or its memory. The
-        /// message says if it keeps trying.
+        /// A startup task has used up its retries, or an attempt of any release was stopped: by its timeout, its memory
+        /// limit or the end of its pod. The message says if it keeps trying.
         ///
         /// After such a stop, first wait until the database has ended the statement. If it has committed, mark it as
-        /// applied in your migration tool. If the code was wrong, deploy a fixed image with a new tag. Otherwise repair
-        /// the cause, and run `cabloy run startup/NAME`. See `docs/guides/migrations.md#if-the-migration-fails`.
+        /// applied in your migration tool. Then run `cabloy run startup/NAME`. After another failure, do the same or
+        /// deploy a fixed image. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
+        /// The pods that serve have done their startup task, but an attempt of another release was stopped. The next
+        /// deploy would wait for you.
+        ///
+        /// Wait until the database has ended the statement. If it has committed, mark it as applied in your migration
+        /// tool. Then run `cabloy run startup/NAME`, which lifts the block and repeats nothing. See
+        /// `docs/guides/migrations.md#if-the-migration-fails`.
+        StartupBlocked: Warning, App, Agent, WorkAtRisk, None;
+        /// A startup task has been running for more than ten minutes.
+        ///
+        /// Read its log, and look for locks in the database. If it hangs, delete the pod that the message names. See
+        /// `docs/guides/migrations.md#if-the-migration-fails`.
+        StartupSlow: Warning, App, Agent, WorkAtRisk, None, [OwnTimes];
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
         StartupSilent: Warning, App, Agent, WorkAtRisk, None, [OwnTimes];
-        /// A pod runs a new build under an old image tag, so a startup task has not run for it.
+        /// A pod has pulled a new build under an old image tag outside a rollout, so a startup task has not run for it.
         ///
-        /// Run `kubectl rollout restart`, so that all pods have the new build, and then `cabloy run startup/NAME`. Give
-        /// each build its own tag. See `docs/guides/migrations.md#image-tags`.
+        /// Run `kubectl rollout restart`, which runs the task. See `docs/guides/migrations.md#image-tags`.
         ImageChanged: Warning, App, Operator, WorkAtRisk, None;
         /// A pod without the agent was ready before a startup task of its release was done. The warning stays for an
         /// hour, and makes no condition False.
@@ -606,8 +622,8 @@ problems! {
         /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
         /// See `docs/reference/command-targets.md`.
         NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
-        /// `envFrom` of a workload sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that
-        /// variable.
+        /// A Secret in `envFrom` sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that
+        /// variable, and keeps only the flags of a ConfigMap.
         ///
         /// Write the flags that the message names in `workloads[].nodeOptions`.
         NodeOptionsOverridden: Warning, Pods, Agent, WorkAtRisk, None;
@@ -731,10 +747,14 @@ problems! {
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
         RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
+        /// A run has taken three times as long as the last success, and at least five minutes. Without a recent success,
+        /// the limit is one hour. The schedule shows `OVERDUE`, with "has been running since".
+        ///
+        /// Read its log. If it hangs, end it with `cabloy cancel NAME`. See `docs/reference/commands.md#cancel-a-run`.
+        RunSlow: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
-        /// Run it with the command that `cabloy status` prints. A longer window prevents this, as
-        /// in `catchUp: {policy: Latest, window: 6h}`. See `docs/reference/runs.md#missed-ticks`.
+        /// Run it with the command that `cabloy status` prints. See `docs/reference/runs.md#missed-ticks`.
         TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
         /// A tick is due, and nothing shows that it has started.
         ///

@@ -621,9 +621,10 @@ pub struct StartupStatus {
     /// `revision` has run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delegated: bool,
-    /// Whether its command was stopped at its timeout or for its memory, so that only a person starts the next attempt.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub timed_out: bool,
+    /// Whether an attempt of any release was stopped, so that only a person starts the next one. With `Done`, this
+    /// concerns the next release.
+    #[serde(rename = "timedOut", default, skip_serializing_if = "is_default")]
+    pub is_blocked: bool,
     /// What the task waits for, or the error of the last attempt.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,

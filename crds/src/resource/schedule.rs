@@ -82,12 +82,13 @@ pub struct Schedule {
     pub calendar: Option<String>,
     /// What happens to a tick that is due while a run is open. Default `Skip`.
     pub overlap: Option<Overlap>,
-    /// Which missed ticks run later. Default: all ticks of the last minute.
+    /// Which missed ticks run later. Default: all ticks of the last minute, and the latest one at any age.
     pub catch_up: Option<CatchUp>,
     /// Maximum delay of a tick, to spread load. The same tick always has the same delay. Default 0s.
     #[x_kube(validation = between("0s", "24h"))]
     pub jitter: Option<Duration>,
-    /// Deadline of a run. No other attempt starts before it. Default 5m.
+    /// Deadline of a run. No other attempt starts before it. Default: shortly before the next tick, from 5m to 24h.
+    /// With `onTimeout: Retry`, 5m.
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// What happens to a run that passes its deadline without a result. Default `Fail`.
@@ -148,7 +149,7 @@ impl Schedule {
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CatchUp {
-    /// Maximum age of a missed tick that still runs. Default 1m.
+    /// Maximum age of a missed tick that still runs. Default: 1m, and any age for the latest tick.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("0s", "8760h"))]
     pub window: Option<Duration>,
@@ -156,7 +157,7 @@ pub struct CatchUp {
     pub policy: CatchUpPolicy,
 }
 
-/// A task that runs for a new image tag or in each new pod.
+/// A task that runs for a new build or in each new pod.
 #[serde_with::skip_serializing_none]
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -179,8 +180,8 @@ pub struct StartupTask {
     pub name: String,
     /// How often the task runs. Default `OncePerRevision`.
     pub run: Option<StartupRun>,
-    /// The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the image of the app's
-    /// container and the target of this task. With the tag `latest`, each rollout counts too.
+    /// The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the build of the app's
+    /// image and the target of this task.
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(
         validation = Rule::new("self.matches('^[A-Za-z0-9._-]+$')")
@@ -195,11 +196,11 @@ pub struct StartupTask {
     pub after_boot: Option<bool>,
     /// Which pods wait for the task. Default `Ready`.
     pub gate: Option<Gate>,
-    /// Deadline of an attempt. Default 10m.
+    /// Deadline of an attempt. Default: 24h or what the startup probe allows, and 10m with `run: OncePerPod`.
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
-    /// Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after a
-    /// command with `run: OncePerRevision` has timed out.
+    /// Retries after a failure. Default: 5 retries, and further ones while the app has no ready pod; but none after an
+    /// attempt with `run: OncePerRevision` was stopped or given up.
     pub retry: Option<RetrySpec>,
     /// Target of the task: exactly one of `command`, `http` and `bean`.
     pub target: StartupTarget,

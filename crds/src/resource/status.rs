@@ -376,7 +376,7 @@ pub struct RequestStatus {
     /// `Open`: agents have it. `Finished`: its runs have ended, with any result. `Abandoned`: it may not have run, and
     /// never will.
     pub state: RequestState,
-    /// Reason why it was abandoned.
+    /// Reason why it was abandoned, or has finished without a run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
@@ -398,7 +398,8 @@ impl RequestStatus {
     #[must_use]
     pub fn hint(&self) -> Option<String> {
         let request = &self.request;
-        let why = self.message.as_ref()?;
+        let is_abandoned = self.state == RequestState::Abandoned;
+        let why = self.message.as_ref().filter(|_| is_abandoned)?;
         Some(format!(
             "{request} starts no further run, because {why}: check the history, and remove it \
              from the annotation"

@@ -35,7 +35,7 @@ pub struct Workload {
     /// Whether an agent of this workload may become the leader, which runs schedules. Default `true`.
     pub elect: Option<bool>,
     /// Flags for NODE_OPTIONS of the app, such as --max-old-space-size=512. Write them here, because the operator sets
-    /// NODE_OPTIONS. Default: none.
+    /// NODE_OPTIONS. The flags of a ConfigMap in `envFrom` follow them. Default: none.
     #[schemars(length(max = 1024))]
     #[x_kube(
         validation = Rule::new("self.matches('^[ -~]*$')")

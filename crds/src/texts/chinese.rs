@@ -94,6 +94,10 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::TickFailed => "执行失败",
         ProblemKind::TickUnknown => "执行无结果",
         ProblemKind::RunSilent => "执行已失联",
+        ProblemKind::DeployWaiting => "发布正在等待",
+        ProblemKind::RunSlow => "执行耗时过长",
+        ProblemKind::StartupSlow => "启动任务耗时过长",
+        ProblemKind::StartupBlocked => "启动任务已被阻止",
         ProblemKind::StartupSilent => "启动任务已失联",
         ProblemKind::ImageChanged => "同一镜像标签下出现了新的构建",
         ProblemKind::StartupBypassed => "没有 Agent 的 Pod 在启动任务完成前已就绪",
@@ -214,8 +218,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请排除故障。只有提示给出命令时，才确认或放弃迁移。不要删除旧服务器。"
         }
         Kind::StartupFailed => {
-            "如果命令因超时或内存不足被终止，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。\
-             如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 cabloy run startup/NAME。"
+            "如果某次尝试因超时、内存不足或 Pod 结束而被终止，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行，\
+             再运行 cabloy run startup/NAME。其他失败请同样处理，或者发布修复后的镜像。"
         }
         Kind::ContainerNotGated => {
             "如果该容器处理作业或使用数据库，请把它移到单独的 Deployment，并加入 workloads。"
@@ -231,9 +235,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::StartupBypassed => "请在应用日志中查找失败的请求，并重试失败的作业。",
         Kind::SuspensionLost => "如果任务仍不应执行，请再次暂停它。",
-        Kind::ImageChanged => {
-            "请先重启所有 Pod，再重新执行该启动任务，并为每次构建使用不同的镜像标签。"
-        }
+        Kind::ImageChanged => "请运行 kubectl rollout restart，它会为新的构建执行该启动任务。",
         Kind::NativeStartupRunning | Kind::TenantStarting => {
             "请等待，不要重启正在执行启动项的 Pod。"
         }
@@ -290,6 +292,12 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::RequestAbandoned => "请先查看执行历史。如果仍然需要，请重新发起。",
         Kind::TickFailed => "排除故障后，请重新执行失败的部分。",
         Kind::TickUnknown => "请查看应用的日志，确认工作是否完成。如果是超时，请调大 timeout。",
+        Kind::DeployWaiting => "请先解决状态中的另一个问题，发布随后会自动继续。",
+        Kind::RunSlow => "请查看日志。如果它已卡住，请用 cabloy cancel 结束它。",
+        Kind::StartupSlow => "请查看日志和数据库中的锁。如果它已卡住，请删除提示中的 Pod。",
+        Kind::StartupBlocked => {
+            "请等待数据库结束该语句。如果已提交，请在迁移工具中标记为已应用，再执行提示中的命令。"
+        }
         Kind::RunSilent | Kind::StartupSilent | Kind::PodLost => {
             "如果 Pod 卡住或者节点失联，请先确认它已经停止，再用提示中的命令强制删除它。"
         }

@@ -6,14 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::record_id::RecordId;
 use crate::runs::NextStep;
-use crate::startup::{self, StartupRuns};
+use crate::startup::{Blocks, StartupRuns};
 use cabloy_crds::agent_config::{AgentFile, Startup};
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleStatus, Verdict};
 use cabloy_crds::enums::StartupRun;
 use cabloy_crds::failed_ticks::FailedTicks;
 use cabloy_crds::lost_pod::LostPod;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Evaluation, Health, describe_silence, evaluate_report};
+use cabloy_crds::schedule_state::{
+    Evaluation, Health, describe_silence, describe_slow_startup, evaluate_report,
+};
 use cabloy_crds::schedule_view::Evaluated;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::termination;
@@ -69,6 +71,8 @@ pub enum Remedy {
     Repair,
     /// Deletes the pod of a silent run.
     Free,
+    /// Ends its open runs.
+    Cancel,
     /// Sets states back that are ahead of the clock.
     Rewind,
     /// Shows its shards.
@@ -126,6 +130,7 @@ impl Item {
             }
             (Remedy::Run(_), _) => format!("run {name}"),
             (Remedy::Repair, _) => format!("run {name} --failed"),
+            (Remedy::Cancel, _) => format!("cancel {name}"),
             (Remedy::Rewind, _) => "rewind".to_owned(),
             (Remedy::Inspect, _) => format!("status {name}"),
         };
@@ -365,6 +370,11 @@ fn schedule_alert(
             let start = silent_run.and_then(|run| run.start).unwrap_or_default();
             (evaluated(Some(Remedy::Free)), format!("{problem} {start}"))
         }
+        (ProblemKind::RunSlow, _) => {
+            let start = report.runs.iter().filter_map(|run| run.start).min();
+            let cause = format!("{problem} {}", start.unwrap_or_default());
+            (evaluated(Some(Remedy::Cancel)), cause)
+        }
         _ => with_cause(evaluated(None)),
     };
     Some(alert)
@@ -419,13 +429,18 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
     let name = TaskId::Startup(&startup.name).to_string();
     let mut subject = named(Kind::Startup, &name);
 
+    let blocks = Blocks::new(file, startup);
+    // A stopped run needs a person, even if a deploy or a rollback has replaced its revision.
+    let blocking = blocks.blocking(runs.values(), now).map(|run| &run.id);
     let current: Vec<_> = runs
         .values()
         .filter_map(|run| match RecordId::parse(&run.id)? {
             RecordId::Startup(task, revision) if task == startup.name => Some((revision, run)),
             _ => None,
         })
-        .filter(|(revision, _)| !is_replaced(file, &startup.name, revision))
+        .filter(|(revision, run)| {
+            Some(&run.id) == blocking || !is_replaced(file, &startup.name, revision)
+        })
         .collect();
     // A workload that lacks the route must not hide the result of the one that has it.
     let newest = current
@@ -452,7 +467,7 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
         run.fail_for_missing_route(&asked);
     }
 
-    match run.next(&startup::policy(startup), now) {
+    match blocks.next(&run, now) {
         NextStep::Finished(summary) if summary.verdict == Verdict::Done => {
             subject.is_healthy = true;
             subject.was_fixed = true;
@@ -484,6 +499,21 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
                 ..subject.base_item.clone()
             };
             subject.firing = Some((item, format!("{revision} {deadline}")));
+        }
+        NextStep::Wait(_) | NextStep::InFlight
+            if !is_done
+                && run.running().is_some()
+                && let Some((start, pod)) = run.origin()
+                && let Some(message) = describe_slow_startup(start, pod, now) =>
+        {
+            let item = Item {
+                state: State::Of(Health::Overdue),
+                reason: ProblemKind::StartupSlow.to_string(),
+                message,
+                command: None,
+                ..subject.base_item.clone()
+            };
+            subject.firing = Some((item, format!("{revision} {start}")));
         }
         NextStep::Claim(_) | NextStep::Wait(_) | NextStep::ReadLedger | NextStep::InFlight => {}
     }

@@ -99,11 +99,11 @@ impl Core {
                 lacking: BTreeSet::new(),
             })
         });
-        let claimed = ClaimData {
+        let mut claimed = ClaimData {
             routing,
-            revision_numbers: self.revision_numbers(&key),
             ..ClaimData::new(member, truncate_to_ms(now.max(earliest)), deadline)
         };
+        self.describe_task(&key, &mut claimed);
         let claimed = self.run_mut(&key, &id)?.claim(attempt.clone(), claimed);
         let put = Put {
             id: id.clone(),

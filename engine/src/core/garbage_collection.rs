@@ -9,6 +9,7 @@ use cabloy_crds::agent_config::AgentFile;
 use super::{Action, Core, StepContext, WakeKey};
 use crate::record_id::RecordId;
 use crate::runs::{Run, saturating_add};
+use crate::startup::Blocks;
 
 /// Interval between two searches for orphaned records. A record that is found twice in a row is deleted.
 pub(super) const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
@@ -32,8 +33,10 @@ impl Core {
             Some(record_id) => self.removed.is_open(record_id.name()),
             None => false,
         };
+        let for_blocks = self.records_for_blocks(context);
         let ids = context.records.keys().map(String::as_str);
-        let orphaned = orphaned_records(&self.file, ids.filter(|id| !has_open_run(id)));
+        let unused = ids.filter(|id| !has_open_run(id) && !for_blocks.contains(*id));
+        let orphaned = orphaned_records(&self.file, unused);
         let ids: Vec<_> = orphaned
             .intersection(&self.orphaned_records)
             .cloned()
@@ -50,6 +53,29 @@ impl Core {
             WakeKey::Sweep,
             Some(saturating_add(context.now, SWEEP_INTERVAL)),
         );
+    }
+
+    /// Returns the latest run of each task that has a stopped one. It blocks the task, or shows that nothing does.
+    fn records_for_blocks(&self, context: StepContext<'_>) -> BTreeSet<String> {
+        let runs: Vec<_> = context
+            .records
+            .values()
+            .filter(|record| RecordId::is_startup(&record.id))
+            .map(|record| match self.startup_runs.get(&record.id) {
+                Some(run) => run.clone(),
+                None => Run::from_record(record),
+            })
+            .collect();
+        let may_be_stopped = |run: &Run| run.runs_elsewhere() || run.stop(context.now).is_some();
+        let tasks = self.file.startups.iter();
+        tasks
+            .filter_map(|startup| {
+                let blocks = Blocks::new(&self.file, startup);
+                runs.iter()
+                    .find(|run| blocks.has_current_key(run) && may_be_stopped(run))?;
+                Some(blocks.latest(&runs)?.id.clone())
+            })
+            .collect()
     }
 }
 

@@ -25,7 +25,6 @@ const LAST_ATTEMPT: Policy = Policy {
     retry: Retry::SCHEDULE,
     on_timeout: OnTimeout::Fail,
     on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
-    is_timeout_final: false,
 };
 
 /// Open runs and last results of schedules that the files no longer contain.

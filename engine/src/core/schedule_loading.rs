@@ -91,6 +91,9 @@ impl Core {
         let replaced = self.replaced_shards(&wanted, &stored.states);
         self.remove_schedules_except(&wanted, context.now);
 
+        let resource = file.resource.as_ref();
+        let complete_since =
+            resource.and_then(|resource| Some(self.config.intact_since?.max(resource.since)));
         let mut timetables = Timetables::default();
         for (index, schedule) in file.schedules.iter().enumerate() {
             let settings = Settings::InFile(Arc::clone(&file), index);
@@ -122,6 +125,9 @@ impl Core {
                     schedule: Arc::clone(&name),
                     error: error.to_string(),
                 });
+            }
+            if let Some(active) = self.schedules.get_mut(&name) {
+                active.set_complete_since(complete_since);
             }
             self.step_schedule(&name, context.now);
         }

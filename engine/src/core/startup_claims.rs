@@ -4,7 +4,6 @@
 //! Only a leader claims, and it has read all records. So it also knows each open attempt of another revision, and
 //! waits for it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use jiff::Timestamp;
 
 use super::ledger_polling::PollUrgency;
 use super::{Action, Core, EngineUpdate, StepContext, WakeKey};
-use crate::runs::{NextStep, Run, saturating_add};
+use crate::runs::{ClaimData, NextStep, Run, saturating_add};
 use crate::startup::{StartupPlan, Task, TaskPod, TaskStep};
 
 /// Interval at which the leader checks whether a deletion, or the attempt of another revision, has ended.
@@ -99,25 +98,23 @@ impl Core {
                 .any(|done| done == id)
     }
 
-    /// Returns the runs whose result the leader needs: its own, and those that they wait for.
+    /// Returns the runs whose result the leader needs: its own, and the open ones of other revisions. Those
+    /// may block the next release, even if its own is done.
     pub(super) fn awaited_startup_runs(&self, now: Timestamp) -> impl Iterator<Item = &Run> {
         let tasks = self.plan.tasks_with(StartupRun::OncePerRevision);
         tasks.flat_map(move |task| {
-            let id = task.id();
-            let is_done = self.done.contains(&id);
             let others = task.open_runs_of_others(&self.startup_runs, now);
-            let own = self.startup_runs.get(&id);
-            others.filter(move |_| !is_done).chain(own)
+            others.chain(self.startup_runs.get(&task.id()))
         })
     }
 
-    /// Returns the number of a task's revision in each workload, for its claim.
-    pub(super) fn revision_numbers(&self, key: &WakeKey) -> BTreeMap<String, u64> {
-        match key {
-            WakeKey::Startup(name) if let Some(task) = self.task(name) => {
-                task.others.numbers.clone()
-            }
-            _ => BTreeMap::new(),
+    /// Adds to the claim of a startup task what other revisions must know about it.
+    pub(super) fn describe_task(&self, key: &WakeKey, claim: &mut ClaimData) {
+        if let WakeKey::Startup(name) = key
+            && let Some(task) = self.task(name)
+        {
+            claim.revision_numbers.clone_from(&task.others.numbers);
+            claim.block_key.clone_from(&task.startup.block_key);
         }
     }
 
@@ -129,7 +126,7 @@ impl Core {
             return;
         };
         let id = task.id();
-        if let Some(run) = self.startup_runs.get_mut(&id) {
+        for run in self.startup_runs.values_mut() {
             run.apply_terminated_pods(&self.file.ended);
         }
 
@@ -195,7 +192,7 @@ impl Core {
             TaskStep::Own(_)
             | TaskStep::StartRound
             | TaskStep::RetryAt(..)
-            | TaskStep::StoppedIn(_)
+            | TaskStep::BlockedBy(_)
             | TaskStep::Superseded
             | TaskStep::Delegated(_) => None,
         }

@@ -65,6 +65,7 @@ impl Term {
         let pod = "p".to_owned();
         let uid = "u".to_owned();
         let config = Config {
+            intact_since: None,
             pod_created: Timestamp::UNIX_EPOCH,
             capabilities: Capabilities::ALL,
             member: Member {

@@ -68,7 +68,7 @@ impl StartupGate {
                     TaskStep::Own(_)
                     | TaskStep::RetryAt(..)
                     | TaskStep::WaitFor(_)
-                    | TaskStep::StoppedIn(_)
+                    | TaskStep::BlockedBy(_)
                     | TaskStep::Superseded
                     | TaskStep::Delegated(_),
                 ) => continue,

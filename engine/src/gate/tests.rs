@@ -1,6 +1,7 @@
 //! Stories of one pod and its gate. Times are in seconds.
 
 mod bad_days;
+mod blocks;
 mod other_revisions;
 mod per_pod;
 mod per_revision;

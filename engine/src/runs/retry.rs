@@ -18,10 +18,9 @@ const MAX_NOT_STARTED: u32 = 60;
 /// Maximum number of interrupted attempts that use up no retry. The run itself may be what ends its pods.
 const MAX_INTERRUPTS: u32 = 3;
 
-const NO_RESULT: &str = "the deadline passed without a result";
+pub(super) const NO_RESULT: &str = "the deadline passed without a result";
 
-/// A database finishes and commits a statement whose client has ended.
-const MAY_STILL_WORK: &str = "the database may still work on it, so it is not retried";
+pub(super) const POD_ENDED: &str = "PodEnded";
 
 /// Settings for the attempts of a run.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,8 +33,6 @@ pub struct Policy {
     pub on_timeout: OnTimeout,
     /// What happens if the pod or app of an attempt ends.
     pub on_interrupt: OnInterrupt,
-    /// Whether an attempt that has timed out is the last one, even if retries are left.
-    pub is_timeout_final: bool,
 }
 
 /// Next step of a run.
@@ -70,10 +67,6 @@ impl Run {
             return NextStep::Claim(attempt.number + 1);
         }
 
-        if policy.is_timeout_final && self.was_stopped(now) {
-            return self.after_final_timeout(attempt, now);
-        }
-
         match stage {
             // The call ends at its deadline by itself, even if the time of day changes.
             AttemptStage::Claiming | AttemptStage::Started { here: true } => NextStep::InFlight,
@@ -95,13 +88,13 @@ impl Run {
             {
                 NextStep::Claim(attempt.number + 1)
             }
-            AttemptStage::Abandoned => {
-                let message = match self.lost_pod() {
-                    Some(pod) => format!("{pod} stopped answering, and ended without a result"),
-                    None => "its pod ended without a result".to_owned(),
-                };
-                finished(attempt, Verdict::Unknown, "PodEnded", &message, now)
-            }
+            AttemptStage::Abandoned => finished(
+                attempt,
+                Verdict::Unknown,
+                POD_ENDED,
+                &self.describe_end(),
+                now,
+            ),
             AttemptStage::Started { .. } => {
                 finished(attempt, Verdict::Unknown, DEADLINE_EXCEEDED, NO_RESULT, now)
             }
@@ -110,15 +103,12 @@ impl Run {
         }
     }
 
-    /// Ends a run whose work may outlast its stopped process.
-    fn after_final_timeout(&self, attempt: &Attempt, now: Timestamp) -> NextStep {
-        let (verdict, reason, cause) = match self.outcome() {
-            Some(outcome) => (outcome.failure(), &*outcome.reason, &*outcome.message),
-            None => (Verdict::Unknown, DEADLINE_EXCEEDED, NO_RESULT),
-        };
-        // Views cut a long message at its end.
-        let message = format!("{MAY_STILL_WORK}; {cause}");
-        finished(attempt, verdict, reason, &message, now)
+    /// Describes an attempt whose pod has ended.
+    pub(super) fn describe_end(&self) -> String {
+        match self.lost_pod() {
+            Some(pod) => format!("{pod} stopped answering, and ended without a result"),
+            None => "its pod ended without a result".to_owned(),
+        }
     }
 
     /// Decides what follows an attempt that has a result.

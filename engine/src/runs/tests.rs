@@ -26,7 +26,6 @@ fn policy(limit: u32, on_timeout: OnTimeout) -> Policy {
         retry,
         on_timeout,
         on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
-        is_timeout_final: false,
     }
 }
 
@@ -370,7 +369,6 @@ fn an_attempt_that_was_not_started_uses_up_no_retry() {
         },
         on_timeout: OnTimeout::Fail,
         on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
-        is_timeout_final: false,
     };
     let mut run = Run::new("s/a/t/b".to_owned());
     let mut attempt = |number, kind| {

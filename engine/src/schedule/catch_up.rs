@@ -1,5 +1,8 @@
 //! Decides what happens to ticks that were due while no agent could run them, as during an outage. `catchUp` says how
 //! many of them still run, and how late. The others count as missed.
+//!
+//! By default, the latest tick runs at any age. Masters that are restored from a backup would offer a tick that has run,
+//! so that needs masters which have kept their data since before the tick.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -43,6 +46,26 @@ impl ActiveSchedule {
         }
     }
 
+    /// Records since when the ledger has each run of this resource.
+    pub(crate) fn set_complete_since(&mut self, since: Option<Timestamp>) {
+        self.complete_since = since;
+    }
+
+    /// Returns whether a tick may run after its window: it is the latest, it provably has not run, and no person has
+    /// acted since.
+    fn runs_as_latest(&self, tick: Timestamp, now: Timestamp) -> bool {
+        let is_proven = self.complete_since.is_some_and(|since| since < tick)
+            || !self.rules.hold(Rule::LatestNeedsIntactMasters);
+        let has_successor = || {
+            let next = self.timetable.next_after(tick);
+            next.is_some_and(|next| self.is_due(next, now))
+        };
+        self.schedule.runs_latest
+            && is_proven
+            && self.schedule.requested_at < Some(tick)
+            && !has_successor()
+    }
+
     fn is_due(&self, tick: Timestamp, now: Timestamp) -> bool {
         let ahead = if self.rules.hold(Rule::NotBeforeDue) {
             Duration::ZERO
@@ -79,7 +102,9 @@ impl ActiveSchedule {
                 }
                 skipped += self.enqueue(tick, before);
             } else {
-                let is_too_old = age > window && self.rules.hold(Rule::CatchUpWindow);
+                let is_too_old = age > window
+                    && !self.runs_as_latest(tick, now)
+                    && self.rules.hold(Rule::CatchUpWindow);
                 if is_too_old || max_late_ticks == 0 {
                     self.miss_due_tick(tick, &mut missed, max_late_ticks, now);
                 } else {
@@ -99,19 +124,40 @@ impl ActiveSchedule {
         }
         // Jitter can change the order in which ticks are due.
         self.state.waiting.make_contiguous().sort_unstable();
-        if missed.count > 0 {
-            actions.push(Action::Missed(missed.count));
+        self.record_misses(missed);
+        if self.unreported_misses > 0 {
+            actions.push(Action::Missed(std::mem::take(&mut self.unreported_misses)));
         }
         if skipped > 0 {
             actions.push(Action::Skipped(skipped));
         }
+        self.state.skipped += skipped;
+    }
+
+    /// Counts the ticks as missed that were due before a suspension, while no agent led.
+    pub(super) fn miss_ticks_before_suspension(&mut self, now: Timestamp) {
+        let Some(suspended_at) = self.schedule.requested_at else {
+            return;
+        };
+        let mut missed = Misses::default();
+        while missed.count < MAX_COUNTED_MISSES
+            && let Some(tick) = self.timetable.next_after(self.state.low_water)
+            && self.timetable.due(tick) <= suspended_at.min(now)
+        {
+            self.state.low_water = tick;
+            self.miss_due_tick(tick, &mut missed, 0, now);
+        }
+        self.record_misses(missed);
+    }
+
+    fn record_misses(&mut self, missed: Misses) {
         if let Some(last) = missed.latest.back() {
             self.state.miss(missed.count, *last);
             self.unsaved = true;
+            self.unreported_misses += missed.count;
             self.rows
                 .extend(history::of_missed(missed.latest, missed.count));
         }
-        self.state.skipped += skipped;
     }
 
     /// Counts and lists a tick that is not caught up. `max_late_ticks` is the number of late ticks that may still run.
@@ -134,7 +180,11 @@ impl ActiveSchedule {
             let last_ticks_from = self
                 .timetable
                 .before_last(max_late_ticks + 1, now - ON_TIME_TOLERANCE);
-            let from = last_ticks_from.max(now - self.window());
+            let mut earliest = now - self.window();
+            if self.schedule.runs_latest {
+                earliest = earliest.min(self.timetable.before_last(2, now));
+            }
+            let from = last_ticks_from.max(earliest);
             self.state.low_water = self.state.low_water.max(from);
         }
     }
@@ -154,7 +204,8 @@ impl ActiveSchedule {
             }
             self.state.waiting.pop_front();
             let age = elapsed(self.timetable.due(tick), now);
-            let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait);
+            let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait)
+                && !self.runs_as_latest(tick, now);
             let is_accepted =
                 self.state.accepted.contains(&tick) && self.rules.hold(Rule::StaysAccepted);
             if is_late && !is_accepted && self.rules.hold(Rule::CatchUpWindow) {

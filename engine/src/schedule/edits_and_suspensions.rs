@@ -26,6 +26,9 @@ impl ActiveSchedule {
         if self.rules.hold(Rule::NotBeforeEffective) {
             let starts_again = ends_stop || has_new_times || self.state.suspended != suspended;
             if was_running && !has_new_times && (suspended || has_new_rule) {
+                if suspended {
+                    self.miss_ticks_before_suspension(now);
+                }
                 self.skip_to_pending_ticks(now, suspended);
             } else if starts_again {
                 self.state.low_water = self.state.low_water.max(now);

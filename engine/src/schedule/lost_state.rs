@@ -1,6 +1,8 @@
 //! Handles the ticks around the loss of a schedule's state, when Redis has lost its data and no running agent has a
 //! copy. Nobody knows whether these ticks have run. So they are reported as unknown, and not repeated.
 
+use std::time::Duration;
+
 use cabloy_crds::agent_config::Schedule;
 use cabloy_crds::finished_run::{FinishedRun, Verdict};
 use cabloy_crds::problem::ProblemKind;
@@ -40,10 +42,12 @@ impl ActiveSchedule {
             .ticks(from, self.state.low_water)
             .take(MAX_WAITING);
         let (before, after): (Vec<_>, Vec<_>) = all.partition(|tick| self.due(*tick) <= since);
+        // A default timeout lasts until the next tick. With it, each loss would report a run that has long ended.
+        let longest_run = Duration::from_millis(self.schedule.timeout_ms);
         let mut ticks: Vec<_> = before
             .last()
             .copied()
-            .filter(|tick| elapsed(self.due(*tick), since) < self.timeout())
+            .filter(|tick| elapsed(self.due(*tick), since) < longest_run)
             .into_iter()
             .chain(after)
             .collect();

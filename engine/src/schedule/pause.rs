@@ -19,6 +19,9 @@ use crate::runs::OutcomeKind;
 /// would resume that schedule.
 fn settings(schedule: &Schedule) -> Schedule {
     let mut settings = Schedule {
+        default_timeout_ms: None,
+        runs_latest: false,
+        requested_at: None,
         triggers: Vec::new(),
         backfills: Vec::new(),
         repairs: Vec::new(),

@@ -3,6 +3,7 @@
 mod cancellation;
 mod edits;
 mod failed_ticks;
+mod latest_tick;
 mod pause;
 mod repairs;
 mod requests;

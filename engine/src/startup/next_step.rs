@@ -13,7 +13,7 @@ use jiff::Timestamp;
 
 use super::{StartupPlan, Task};
 use crate::record_id::RecordId;
-use crate::runs::{NextStep, Run, saturating_add};
+use crate::runs::{NextStep, Run, Stop, saturating_add};
 use crate::safeguards::Rule;
 
 /// Delay between the attempts that follow the last retry while the app has no ready pod.
@@ -42,8 +42,8 @@ pub(crate) enum TaskStep<'a> {
     RetryAt(Timestamp, FinishedRun),
     /// An attempt is due, but this run of another revision is open.
     WaitFor(&'a Run),
-    /// An attempt is due, but the same command was stopped in this workload, which has another image.
-    StoppedIn(&'a str),
+    /// An attempt is due, but this run of another revision was stopped.
+    BlockedBy(&'a Run),
     /// An attempt is due, but a newer revision has succeeded.
     Superseded,
     /// The pod's app lacks the route.
@@ -90,9 +90,9 @@ impl StartupPlan {
         now: Timestamp,
     ) -> Option<TaskStep<'a>> {
         let own = runs.get(&task.id())?;
-        let next = own.next(&task.policy(), now);
+        let next = task.blocks().next(own, now);
         let is_under_way = own.is_open(now) && !matches!(next, NextStep::Claim(_));
-        if own.is_done() || is_under_way || task.was_stopped(own, now) {
+        if own.is_done() || is_under_way || task.blocks().blocks_itself(own, now) {
             return Some(TaskStep::Own(next));
         }
 
@@ -127,8 +127,8 @@ impl StartupPlan {
         if self.is_superseded(task, runs) {
             return Some(TaskStep::Superseded);
         }
-        if let Some(workload) = task.workload_with_timeout(runs, now) {
-            return Some(TaskStep::StoppedIn(workload));
+        if let Some(stopped) = task.blocking_run(runs, now) {
+            return Some(TaskStep::BlockedBy(stopped));
         }
         match task.open_runs_of_others(runs, now).next() {
             Some(open) if self.rules.hold(Rule::OneRevisionAtATime) => {
@@ -158,11 +158,11 @@ impl Task {
     /// Returns the step that the pod's own run asks for.
     ///
     /// An app without a ready pod must not wait for a person, because Kubernetes would restart a plain pod until its
-    /// database is up. That does not hold after a timeout, or another end at which the work may continue.
+    /// database is up. That does not hold after a timeout, at which the work may continue.
     pub(crate) fn own_step(&self, own: &Run, now: Timestamp) -> TaskStep<'static> {
         let keeps_trying = self.has_no_ready_pod && self.startup.has_default_retry;
-        let may_retry = keeps_trying && !own.was_stopped(now) && !own.is_sealed();
-        match (own.next(&self.policy(), now), own.outcome()) {
+        let may_retry = keeps_trying && own.stop(now) != Some(Stop::Limit) && !own.is_sealed();
+        match (self.blocks().next(own, now), own.outcome()) {
             (NextStep::Finished(failure), Some(outcome))
                 if may_retry && failure.verdict == Verdict::Failed =>
             {
@@ -172,21 +172,14 @@ impl Task {
         }
     }
 
-    /// Returns whether a run has timed out, and only a person may start its next attempt.
-    pub(crate) fn was_stopped(&self, run: &Run, now: Timestamp) -> bool {
-        self.policy().is_timeout_final && run.was_stopped(now)
-    }
-
-    /// Returns a workload whose newest revision has such a run. A rerun gives all workloads new runs.
-    fn workload_with_timeout(&self, runs: &StartupRuns, now: Timestamp) -> Option<&str> {
-        self.others
-            .workloads
-            .iter()
-            .find(|(_, workload)| {
-                runs.get(&workload.current)
-                    .is_some_and(|run| self.was_stopped(run, now))
-            })
-            .map(|(name, _)| name.as_str())
+    /// Returns the run of another revision that was stopped, and blocks the task.
+    pub(crate) fn blocking_run<'a>(
+        &self,
+        runs: &'a StartupRuns,
+        now: Timestamp,
+    ) -> Option<&'a Run> {
+        let stopped = self.blocks().blocking(runs.values(), now);
+        stopped.filter(|run| run.id != self.id())
     }
 
     /// Returns whether new pods try again after a failure. A task without retries must not run on what its first
@@ -239,8 +232,10 @@ impl Task {
             );
         }
         ids.retain(|id| !self.has_succeeded(id, runs));
+        // A run that was given up may still report its result.
         ids.extend(
             self.open_runs_of_others(runs, now)
+                .chain(self.blocking_run(runs, now))
                 .map(|run| run.id.clone()),
         );
         ids

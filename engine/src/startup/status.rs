@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::next_step::OUTAGE_RETRY_DELAY;
 use super::{Delegation, Task, TaskStep};
 use crate::record_id::RecordId;
-use crate::runs::{NextStep, Run};
+use crate::runs::{COMMAND_OUT_OF_MEMORY, NextStep, Run, Stop};
 
 impl Task {
     /// Returns the status of a task that is done.
@@ -22,7 +22,7 @@ impl Task {
             silent: false,
             lost_pod: None,
             delegated: false,
-            timed_out: false,
+            is_blocked: false,
             attempt: run.attempt().map_or(0, |attempt| attempt.number),
             pod: run.origin().map(|(_, pod)| pod.to_owned()),
             start: None,
@@ -36,23 +36,13 @@ impl Task {
     /// Returns the status of a task with this next step. `run` is that of the pod's own revision.
     pub(crate) fn status(&self, run: &Run, step: &TaskStep<'_>, now: Timestamp) -> StartupStatus {
         let id = TaskId::Startup(&self.startup.name);
-        let timed_out = self.was_stopped(run, now);
+        let blocks_itself = self.blocks().blocks_itself(run, now);
         let (state, message) = match step {
             TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound => self.due(),
-            TaskStep::Own(NextStep::Finished(summary)) if timed_out => {
-                let (state, cause) = failure(summary);
-                let limit = if summary.reason == crate::runs::COMMAND_OUT_OF_MEMORY {
-                    "the memory limit"
-                } else {
-                    "timeout"
-                };
-                let advice = format!(
-                    "wait for that work to end, and if it has committed, mark it as applied in \
-                     your migration tool; then raise {limit}, and start the next attempt with \
-                     cabloy run {id}"
-                );
-                (state, format!("{cause}; {advice}"))
+            TaskStep::Own(NextStep::Finished(_)) if blocks_itself => {
+                (StartupState::Failed, self.describe_block(run, now))
             }
+            TaskStep::BlockedBy(other) => (StartupState::Failed, self.describe_block(other, now)),
             TaskStep::RetryAt(_, summary) => {
                 let (state, cause) = failure(summary);
                 let seconds = OUTAGE_RETRY_DELAY.as_secs();
@@ -68,10 +58,6 @@ impl Task {
             }
             TaskStep::Own(next) => progress(run, next),
             TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
-            TaskStep::StoppedIn(workload) => (
-                StartupState::Pending,
-                format!("it was stopped in workload {workload}, and waits for cabloy run {id}"),
-            ),
             TaskStep::Superseded => (
                 StartupState::Pending,
                 "a newer release has run the task, so this older one does not: finish the \
@@ -99,7 +85,7 @@ impl Task {
             silent,
             lost_pod: if silent { awaited.lost_pod() } else { None },
             delegated: matches!(step, TaskStep::Delegated(_)),
-            timed_out,
+            is_blocked: blocks_itself || matches!(step, TaskStep::BlockedBy(_)),
             start: run.running().and(run.origin()).map(|(at, _)| at),
             deadline,
             until,
@@ -107,6 +93,35 @@ impl Task {
             message,
             ..self.done_status(run)
         }
+    }
+
+    /// Returns the status of a task that is done, while the stopped run of another revision blocks the next release.
+    pub(crate) fn blocked_status(&self, run: &Run, other: &Run, now: Timestamp) -> StartupStatus {
+        StartupStatus {
+            is_blocked: true,
+            message: self.describe_block(other, now),
+            ..self.done_status(run)
+        }
+    }
+
+    /// Describes a stopped run, and how a person lifts its block.
+    fn describe_block(&self, stopped: &Run, now: Timestamp) -> String {
+        let id = TaskId::Startup(&self.startup.name);
+        let summary = stopped.stopped(now);
+        let repair = match stopped.stop(now) {
+            _ if summary.reason == COMMAND_OUT_OF_MEMORY => "raise the memory limit, and ",
+            Some(Stop::Limit) => "raise timeout, and ",
+            Some(Stop::Interruption) | None => "",
+        };
+        let (_, mut cause) = failure(&summary);
+        if stopped.id != self.id() {
+            let (_, pod) = stopped.origin().unwrap_or_default();
+            cause = format!("it was stopped in pod {pod} of another release: {cause}");
+        }
+        format!(
+            "{cause}; wait for that work to end, and if it has committed, mark it as applied in \
+             your migration tool; then {repair}allow the next attempt with cabloy run {id}"
+        )
     }
 
     /// Describes a task whose next attempt is due.

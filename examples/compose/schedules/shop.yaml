@@ -11,7 +11,6 @@ spec:
     - name: nightly-report
       cron: "0 3 * * *"
       timeZone: Asia/Shanghai
-      catchUp: {policy: Latest, window: 6h}
-      onInterrupt: Retry
+      catchUp: {policy: Latest, window: 6h}   # outside Kubernetes, a tick is otherwise missed after a minute
       retry: {limit: 3}
       target: {http: {path: /api/shop/report/nightly}}

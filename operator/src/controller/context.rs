@@ -57,6 +57,7 @@ pub(super) struct Context {
     pub agents: AgentPoller,
     pub cache: WriteCache,
     pub recorder: Recorder,
+    pub waiting_deploys: super::waiting_deploys::WaitingDeploys,
     /// State of each resource, by UID.
     pub resources: Mutex<HashMap<String, ResourceState>>,
 }

@@ -136,6 +136,8 @@ pub async fn dereference(
         }
     }
 
+    let env_keys = env_keys(client, identity, workloads.values().flatten()).await?;
+
     let mut pods = if agent_file.as_ref().is_some_and(announces_switchover) {
         list_pods(client, identity).await?
     } else {
@@ -180,6 +182,7 @@ pub async fn dereference(
         rollouts,
         has_unknown_rollout,
         config_maps,
+        env_keys,
         agent_file,
         agent_file_version: agent_map.and_then(|map| map.metadata.resource_version),
         at: Timestamp::now(),
@@ -193,6 +196,23 @@ pub async fn dereference(
         ungated: BTreeMap::new(),
         over_removal_limit: BTreeSet::new(),
     })
+}
+
+/// Reads the keys of the `ConfigMaps` in `envFrom`. They belong to the user, so no watch has them.
+async fn env_keys<'a>(
+    client: &Client,
+    identity: &ClusterRef,
+    workloads: impl Iterator<Item = &'a LiveWorkload>,
+) -> Result<BTreeMap<String, BTreeSet<String>>, Error> {
+    let names: BTreeSet<_> = workloads.flat_map(cabloy_plan::env_config_maps).collect();
+    let mut keys = BTreeMap::new();
+    for name in names {
+        if let Some(map) = read_config_map(client, identity, name).await? {
+            let data = map.data.unwrap_or_default();
+            keys.insert(name.to_owned(), data.into_keys().collect());
+        }
+    }
+    Ok(keys)
 }
 
 /// Returns whether the next step may permit a commit. That needs all pods, also one that the watch has not received.

@@ -85,6 +85,7 @@ pub async fn run(
         recorder,
         resources: parking_lot::Mutex::default(),
         cache: WriteCache::default(),
+        waiting_deploys: super::waiting_deploys::WaitingDeploys::default(),
         stores: stores.clone(),
         agents: agents.clone(),
         shared: shared.clone(),

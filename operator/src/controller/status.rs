@@ -178,6 +178,10 @@ impl StatusBuilder<'_> {
             self.findings
                 .push(Finding::new(error.kind(), error.to_string()));
         }
+        let listed = self.observed.workloads.keys();
+        let waiting =
+            listed.filter_map(|workload| workloads::waiting_deploy(workload, self.observed));
+        self.findings.extend(waiting);
         self.add_agent_findings(&types);
         outdated_leader::add_warning(&mut self.findings, self.observed, None);
         let file = self.observed.agent_file.as_ref();

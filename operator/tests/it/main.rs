@@ -5,6 +5,7 @@
     reason = "tests and their helpers fail by panicking"
 )]
 
+mod admission_policy;
 mod chart;
 mod cli;
 mod copies;

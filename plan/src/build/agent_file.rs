@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
     agent_config::{
-        AgentFile, App, Election, Incidents, Installation, OperatorState, Revision, Workload,
+        AgentFile, App, Election, Incidents, Installation, Notifications, OperatorState, Revision,
+        Workload,
     },
     agent_status::StartupState,
     digest::hex,
@@ -14,16 +15,16 @@ use cabloy_crds::{
 };
 
 use super::app_port::{common_port, follows_manifests, is_port_of_other_container, port};
-use super::incidents;
 use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
 use super::role_moves::RoleMoves;
 use super::secret_names::SecretNames;
-use super::startup_images;
 use super::startup_revisions::{
-    TaskInputs, finished_startups, succeeded_pod_startups, task_revisions,
+    TaskInputs, finished_startups, is_withheld, succeeded_pod_startups, task_revisions,
+    with_block_keys,
 };
 use super::workload_problems::workload_problems;
 use super::workload_revisions::{first_seen, is_newest, owner, position};
+use super::{incidents, request_times, resource_identity, startup_images};
 use crate::request_receipts::settle_requests;
 use crate::terminations::most_recent;
 use crate::{
@@ -44,6 +45,7 @@ pub(super) fn agent_file(
     names: &SecretNames,
     settings: &super::Settings,
 ) -> serde_json::Result<AgentFile> {
+    let observed = &*resource_identity::without_foreign_tasks(&validated.identity, observed);
     let before = observed.agent_file.as_ref();
     let state_before = before
         .map(|file| file.operator_state.clone())
@@ -78,6 +80,7 @@ pub(super) fn agent_file(
             validated.identity.namespace, validated.identity.name
         ),
         installation: Some(installation),
+        resource: Some(resource_identity::of(&validated.identity, observed)),
         unverified: validated.redis_edit.unverified.clone(),
         app: App {
             port,
@@ -89,13 +92,7 @@ pub(super) fn agent_file(
         queues: validated.queues.clone(),
         redis_load: validated.redis_load.clone(),
         history: validated.history,
-        notifications: validated.notifications.clone().map(|mut notifications| {
-            let app = &validated.identity;
-            let url = settings.dashboard_url.as_ref();
-            notifications.dashboard =
-                url.map(|url| format!("{url}/{}_{}", app.namespace, app.name));
-            notifications
-        }),
+        notifications: notifications(validated, settings),
         operator_state: OperatorState {
             token: state_before.token,
             requests: Vec::new(),
@@ -105,7 +102,9 @@ pub(super) fn agent_file(
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &state_before, observed),
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),
+            startup_digests: BTreeMap::new(),
             startup_inputs: BTreeMap::new(),
+            startup_builds: BTreeMap::new(),
             startup_images: BTreeMap::new(),
             replaced_images: BTreeMap::new(),
             answered_ports: answered_ports(&state_before, observed),
@@ -118,7 +117,7 @@ pub(super) fn agent_file(
             },
         },
         schedules: validated.schedules.clone(),
-        startups: validated.startups.clone(),
+        startups: with_block_keys(validated, observed),
         has_no_ready_pod: has_no_ready_pod(validated, observed),
         ended: observed.ended.clone(),
         moves: shared_moves(moves, names),
@@ -136,9 +135,10 @@ pub(super) fn agent_file(
         &validated.identity,
         observed,
     );
-    task_inputs.record(&mut file, validated, observed);
+    request_times::record(&mut file, observed);
     // A rerun has just changed the revision of its task.
     startup_images::record(&mut file, validated, observed);
+    task_inputs.record(&mut file, validated, observed);
     incidents::record(&mut file, validated, observed)?;
 
     set_version(&mut file, observed);
@@ -150,6 +150,19 @@ pub(super) fn agent_file(
     Ok(file)
 }
 
+/// Returns the settings of messages, with the app's page on the dashboard.
+fn notifications(
+    validated: &ValidatedCluster,
+    settings: &super::Settings,
+) -> Option<Notifications> {
+    let app = &validated.identity;
+    let url = settings.dashboard_url.as_ref();
+    Some(Notifications {
+        dashboard: url.map(|url| format!("{url}/{}_{}", app.namespace, app.name)),
+        ..validated.notifications.clone()?
+    })
+}
+
 /// Returns whether a startup task has been tried without success, and no pod serves. A worker that may not lead does
 /// not count, because visitors get no answer from it.
 fn has_no_ready_pod(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
@@ -159,7 +172,7 @@ fn has_no_ready_pod(validated: &ValidatedCluster, observed: &ObservedState) -> b
         .filter_map(PollResult::status)
         .flat_map(|status| &status.startups)
         .filter(|task| validated.tasks.contains_key(&task.name))
-        .any(|task| task.attempt > 0 && task.state != StartupState::Done);
+        .any(|task| (task.attempt > 0 || task.is_blocked) && task.state != StartupState::Done);
     let is_serving = validated
         .workloads
         .iter()
@@ -291,7 +304,11 @@ fn revisions(
         // The resource and the manifests describe the newest revision. Older revisions keep their values.
         let kept = if outdated { before } else { None };
 
-        let startups = task_revisions(validated, observed, task_inputs, revision, kept)?;
+        let (startups, awaits_image) =
+            task_revisions(validated, observed, task_inputs, revision, kept)?;
+        if awaits_image && before.is_none() && is_withheld(observed, revision) {
+            continue;
+        }
 
         let port = match kept {
             Some(kept) if follows_manifests(validated, observed) => {
@@ -311,6 +328,7 @@ fn revisions(
                 outdated,
                 port,
                 startups,
+                awaits_image,
                 position,
                 first_seen: first_seen(validated, observed, revision),
             },

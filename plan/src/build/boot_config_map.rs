@@ -73,7 +73,7 @@ pub const PRELOAD: [(&str, &str); 39] = scripts!(
 );
 
 /// Scripts that run commands. Only pods with a command get them.
-pub const RUNNER: [(&str, &str); 8] = scripts!(
+pub const RUNNER: [(&str, &str); 9] = scripts!(
     in "runner/":
     "command.cjs",
     "container.cjs",
@@ -82,7 +82,8 @@ pub const RUNNER: [(&str, &str); 8] = scripts!(
     "memory.cjs",
     "output.cjs",
     "runner.cjs",
-    "shutdown.cjs"
+    "shutdown.cjs",
+    "wait.cjs"
 );
 
 /// Files that the app's processes read at startup.

@@ -148,7 +148,7 @@ fn pending_migration<'a>(
     let numbers = observed.revisions.iter().map(|revision| revision.number);
     release.number = numbers.max().unwrap_or_default();
     let inputs = TaskInputs::read(validated, observed);
-    let wanted = task_revisions(validated, observed, &inputs, &release, None)?;
+    let (wanted, _) = task_revisions(validated, observed, &inputs, &release, None)?;
 
     let before = observed.agent_file.as_ref();
     Ok(migrations(validated).find(|task| {

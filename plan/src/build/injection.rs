@@ -9,6 +9,7 @@ mod commands;
 mod conflicts;
 mod hints;
 mod open_migration;
+mod other_containers;
 mod pod_restarts;
 mod pod_template;
 
@@ -33,6 +34,7 @@ use serde_json::{Value, json};
 
 use super::{BootConfig, Settings, WorkloadPlan, containers, password_changes, pre_stop};
 use crate::{
+    env_from,
     injected_fields::InjectedFields,
     observed::ObservedState,
     validate::{ValidatedCluster, Workload},
@@ -92,7 +94,16 @@ fn injection(
         pre_stop.unwrap_or_default(),
         manifest.grace_period(),
     )?;
+    let holds_app = commands
+        .as_ref()
+        .is_some_and(|commands| !commands.file.before_boot.is_empty());
     let mut target = Target {
+        waiting: if holds_app {
+            other_containers::select(&manifest, &container, injected.as_ref())
+        } else {
+            Vec::new()
+        },
+        with_env_flags: env_from::containers_with_flags(live, injected.as_ref(), observed),
         validated,
         workload,
         settings,

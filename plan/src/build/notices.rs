@@ -35,10 +35,9 @@ pub enum Blocked {
     },
     /// The workload's manifest sets `NODE_OPTIONS`.
     #[error(
-        "its container {container} sets NODE_OPTIONS itself, so new pods start without the \
-         operator's scripts. They wait for no migration and run no command, and those of a \
-         framework use the Redis of the image: move its flags to workloads[].nodeOptions, \
-         and remove it from the manifest"
+        "its container {container} sets NODE_OPTIONS itself, so new pods would lack the \
+         operator's scripts: move its flags to workloads[].nodeOptions, and remove it from the \
+         manifest"
     )]
     NodeOptionsConflict {
         /// Container that sets it.

@@ -1,8 +1,8 @@
-//! Notices a new build under an old image tag.
+//! Notices a new build that a pod has pulled under an old tag, outside a rollout.
 //!
-//! A startup task counts as done by the name of the image, so a build that reuses a tag is not migrated. Only kubelet
-//! knows what it has pulled, and reports that as `imageID`. The agents' file keeps the `imageID` of each pod in which a
-//! task has succeeded, and a pod with another one causes a warning.
+//! A rollout runs the startup tasks for a new build, but a pod that only replaces another does not. Only kubelet knows
+//! what it has pulled, and reports that as `imageID`. The agents' file keeps the `imageID` of each pod in which a task
+//! has succeeded, and a pod with another one causes a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -157,7 +157,10 @@ fn has_finished(state: &OperatorState, task: &str, revision: &str) -> bool {
 }
 
 /// Returns the builds on which `revision` of a task, or any rerun of it, has succeeded.
-fn migrated<'a>(recorded: &'a BTreeMap<String, String>, revision: &str) -> BTreeSet<&'a str> {
+pub(super) fn migrated<'a>(
+    recorded: &'a BTreeMap<String, String>,
+    revision: &str,
+) -> BTreeSet<&'a str> {
     let code = TaskRevision::parse(revision).code;
     recorded
         .iter()
@@ -204,6 +207,7 @@ fn builds<'a>(
         if let Some(revision) = revision
             && let Some(listed) = file.revisions.get(&revision.hash)
             && !listed.outdated
+            && !listed.awaits_image
             && let Some((container, image)) = app_container(validated, observed, revision)
             // A digest names one build, although nodes may know it under different IDs.
             && !image.contains('@')

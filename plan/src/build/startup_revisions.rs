@@ -1,12 +1,11 @@
 //! Decides when a startup task, such as a migration, runs again.
 //!
 //! A task with `run: OncePerRevision` runs once for each of its revisions. Unless the user names the revision, each
-//! image and target has its own. So a new image tag or another command runs it again, and a restart or an edit of
-//! `timeout` does not. The tag `latest` says nothing about the code, so with it each rollout counts. The agents' file
-//! also lists the revisions that have finished.
+//! build and target has its own. So a new image tag, a new build under the same tag or another command runs it again,
+//! and a restart or an edit of `timeout` does not. The agents' file also lists the revisions that have finished.
 //!
-//! A new revision is named by a hash of the image and the whole task. `inputs` remembers what it stands for, so that it
-//! keeps that name after an edit of the other settings.
+//! A new revision is named by a hash of the image and the whole task. `inputs` remembers what it
+//! stands for, so that it keeps that name after an edit of the other settings.
 
 mod inputs;
 
@@ -19,9 +18,11 @@ use cabloy_crds::{
     resource::StartupRun,
     task_id::TaskRevision,
 };
+use jiff::SignedDuration;
 
 pub(super) use self::inputs::TaskInputs;
-use self::inputs::{commands_of, image_of};
+use self::inputs::{Known, commands_of, image_of};
+use super::resource_identity;
 use super::workload_revisions::{is_newest, owner};
 use crate::{
     former,
@@ -32,7 +33,10 @@ use crate::{
 /// Maximum number of finished revisions that the file lists for each startup task.
 const MAX_FINISHED_REVISIONS: usize = 32;
 
-/// Returns the revision of each task in one revision of a workload.
+/// Age up to which a revision stays out of the file while its build is unknown. Agents wait 30 s for it.
+const MAX_WITHHELD: SignedDuration = SignedDuration::from_secs(15);
+
+/// Returns the revision of each task in one revision of a workload, and whether they may change with its build.
 ///
 /// `kept` is the entry of an outdated revision in the previous file.
 pub(super) fn task_revisions(
@@ -41,8 +45,9 @@ pub(super) fn task_revisions(
     inputs: &TaskInputs,
     revision: &ObservedRevision,
     kept: Option<&Revision>,
-) -> serde_json::Result<BTreeMap<String, String>> {
+) -> serde_json::Result<(BTreeMap<String, String>, bool)> {
     let mut startups = BTreeMap::new();
+    let mut awaits_image = false;
     for task in validated
         .startups
         .iter()
@@ -51,12 +56,51 @@ pub(super) fn task_revisions(
         let text = match kept {
             // If the task is newer than this revision, its pods must not wait for it: after the newer revision has
             // succeeded, they could not run it any more.
-            Some(kept) => kept.startups.get(&task.name).cloned(),
-            None => task_revision(validated, observed, inputs, revision, task)?,
+            Some(kept) if !kept.awaits_image => kept.startups.get(&task.name).cloned(),
+            _ => task_revision(validated, observed, inputs, revision, task)?.map(|choice| {
+                match choice {
+                    Choice::Final(text) => text,
+                    Choice::IfSameBuild(text) => {
+                        awaits_image = true;
+                        text
+                    }
+                }
+            }),
         };
         startups.extend(text.map(|text| (task.name.clone(), text)));
     }
-    Ok(startups)
+    Ok((startups, awaits_image))
+}
+
+/// Until 0.8: returns whether a revision whose build is unknown stays out of the file. Agents of 0.6.0 ignore
+/// [`Revision::awaits_image`], and would open their gate at once.
+pub(super) fn is_withheld(observed: &ObservedState, revision: &ObservedRevision) -> bool {
+    let age = revision.created.map(|at| observed.at.duration_since(at));
+    age.is_some_and(|age| age < MAX_WITHHELD)
+}
+
+/// Returns the startup tasks, each migration with its key. A request for a rerun changes that later.
+pub(super) fn with_block_keys(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+) -> Vec<Startup> {
+    let mut startups = validated.startups.clone();
+    for task in &mut startups {
+        if task.run == StartupRun::OncePerRevision {
+            let mut stored = observed.agent_file.iter().flat_map(|file| &file.startups);
+            let before = stored.find(|before| before.name == task.name);
+            let key = before.and_then(|before| before.block_key.clone());
+            task.block_key = key.or_else(|| Some(hex(&[validated.identity.uid.as_bytes()], 8)));
+        }
+    }
+    startups
+}
+
+/// The revision of a task for some pods.
+enum Choice {
+    Final(String),
+    /// It holds unless kubelet reports another build.
+    IfSameBuild(String),
 }
 
 /// Returns the revision of a task for some pods, or `None` if they need not wait for it.
@@ -66,7 +110,7 @@ fn task_revision(
     inputs: &TaskInputs,
     revision: &ObservedRevision,
     task: &Startup,
-) -> serde_json::Result<Option<String>> {
+) -> serde_json::Result<Option<Choice>> {
     let mut named = validated
         .tasks
         .get(&task.name)
@@ -79,7 +123,7 @@ fn task_revision(
         && own.of_startup(&task.name) != Some(&command.argv)
     {
         if let Some(described) = described_revision(observed, &task.name, &revision.hash) {
-            return Ok(Some(described.to_owned()));
+            return Ok(Some(Choice::Final(described.to_owned())));
         }
         // Pods that have not served yet may have new code, and must wait for the task.
         let has_served = observed
@@ -96,23 +140,30 @@ fn task_revision(
     }
 
     if let Some(named) = named {
-        return Ok(Some(named.clone()));
+        return Ok(Some(Choice::Final(named.clone())));
     }
     if ran_under_revision_hash(observed, &task.name, &revision.hash) {
-        return Ok(Some(revision.hash.clone()));
+        return Ok(Some(Choice::Final(revision.hash.clone())));
     }
-    match inputs.find(validated, observed, revision, task) {
-        Some(known) => Ok(Some(known.to_owned())),
-        None => new_task_revision(validated, observed, revision, &task.name).map(Some),
-    }
+    let new = |build| new_task_revision(validated, observed, revision, &task.name, build);
+    Ok(Some(
+        match inputs.find(validated, observed, revision, task) {
+            Known::SameBuild(code) => Choice::Final(code.to_owned()),
+            Known::SameTag(code) => Choice::IfSameBuild(code.to_owned()),
+            Known::OnlyOtherBuilds { own } => Choice::Final(new(own)?),
+            Known::Nothing => Choice::Final(new("")?),
+        },
+    ))
 }
 
-/// Returns a hash of the app's image, and of the task as the pods of a revision would run it.
+/// Returns a hash of the app's image, and of the task as the pods of a revision would run it. It covers the resource and
+/// the `build` only if the ledger may have the task of another one. So the pods of a new tag need not wait for their build.
 fn new_task_revision(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
     task: &str,
+    build: &str,
 ) -> serde_json::Result<String> {
     let mut written = validated.tasks.get(task).cloned();
     if let Some(argv) = written
@@ -126,26 +177,21 @@ fn new_task_revision(
     let written = written.as_ref();
     let image = image_of(validated, observed, revision);
     let hash = |text: &str| hex(&[image.as_bytes(), text.as_bytes()], 12);
-    let mut former = former::task_texts(written)?
-        .into_iter()
-        .map(|text| hash(&text));
     let text = serde_json::to_string(&written)?;
 
-    if is_latest(image) {
-        let described = described_revision(observed, task, &revision.hash);
-        let kept = former.find(|code| Some(code.as_str()) == described);
-        return Ok(kept.unwrap_or_else(|| hash(&format!("{text}{}", revision.hash))));
+    let resource = resource_identity::of(&validated.identity, observed);
+    let uid = if resource.has_predecessor {
+        &resource.uid
+    } else {
+        ""
+    };
+    if !uid.is_empty() || !build.is_empty() {
+        return Ok(hash(&format!("{text}{uid}{build}")));
     }
-    let kept = former.find(|code| is_known(observed, task, code));
+    let former = former::task_texts(written)?;
+    let mut codes = former.iter().map(|text| hash(text));
+    let kept = codes.find(|code| is_known(observed, task, code));
     Ok(kept.unwrap_or_else(|| hash(&text)))
-}
-
-/// Returns whether an image has the tag `latest` or none, and no digest.
-fn is_latest(image: &str) -> bool {
-    // The host of a registry may have a port.
-    let name = image.rsplit('/').next().unwrap_or_default();
-    let tag = name.split_once(':').map(|(_, tag)| tag);
-    !image.contains('@') && tag.is_none_or(|tag| tag == "latest")
 }
 
 /// Returns the revision of a task that the current file gives to the pods with this hash.

@@ -317,7 +317,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
         silent: false,
         lost_pod: None,
         delegated: false,
-        timed_out: false,
+        is_blocked: false,
         until: None,
         reason: None,
         name: "migrate".into(),
@@ -430,7 +430,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
         silent: false,
         lost_pod: None,
         delegated: false,
-        timed_out: false,
+        is_blocked: false,
         until: None,
         reason: None,
         name: "migrate".into(),
@@ -537,7 +537,7 @@ fn add_unknown_fields(key: &str, value: &mut Value) {
                 key,
                 "revisions"
                     | "startups"
-                    | "startupInputs"
+                    | "startupDigests"
                     | "migrate"
                     | "prefixes"
                     | "unprobedPorts"

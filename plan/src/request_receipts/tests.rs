@@ -321,3 +321,54 @@ fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
         assert_eq!(world.file().operator_state.job_receipts, []);
     }
 }
+
+#[test]
+fn a_rerun_after_a_rollback_only_lifts_the_block() {
+    for is_blocked in [true, false] {
+        let mut world = World::with_request(RERUN, "migrate/again");
+        let request = std::mem::take(&mut world.annotations);
+        let code = world.deploy("shop:1");
+        let key = world.file().startups[0].block_key.clone();
+        let task = json!({"name": "migrate", "revision": code, "state": "Done", "attempt": 1, "timedOut": is_blocked});
+        let status = AgentStatus {
+            startups: vec![serde_json::from_value(task).unwrap()],
+            ..AgentStatus::default()
+        };
+        let report = PollResult::Answered(Arc::new(status));
+        world.observed.reports.insert("pod".to_owned(), report);
+
+        world.annotations = request;
+        world.reconcile();
+        let lifted = world.file().startups[0].block_key.clone();
+        world.reconcile();
+        assert!(lifted != key && lifted == world.file().startups[0].block_key);
+        assert_eq!(
+            world.file().revisions["shop:1"].startups["migrate"] == code,
+            is_blocked
+        );
+        assert_eq!(world.state() == RequestState::Finished, is_blocked);
+    }
+}
+
+#[test]
+fn the_file_says_when_a_person_has_last_acted_on_a_schedule() {
+    let mut world = World::with_request(TRIGGER, "pay/a");
+    world.annotations.clear();
+    world.reconcile();
+    let mut expected = None;
+    for (suspend, triggers, has_acted) in [
+        (false, "", false),
+        (false, "pay/a", true),
+        (false, "pay/a", false),
+        (true, "pay/a", true),
+        (true, "pay/a,pay/b", false),
+        (false, "pay/a,pay/b", true),
+    ] {
+        world.observed.at += jiff::SignedDuration::from_mins(1);
+        world.spec["schedules"][0]["suspend"] = json!(suspend);
+        world.annotations.insert(TRIGGER.into(), triggers.into());
+        world.reconcile();
+        expected = has_acted.then_some(world.observed.at).or(expected);
+        assert_eq!(world.file().schedules[0].requested_at, expected);
+    }
+}

@@ -5,19 +5,22 @@ use std::collections::BTreeMap;
 use cabloy_crds::{
     agent_config, cron,
     duration::Duration,
+    enums::CatchUpPolicy,
     resource::{CabloyClusterSpec, CatchUp, Schedule, StartupTask},
     retry::{Retry, RetrySpec},
     workdays::Workdays,
 };
 
 use super::{
-    ValidationError, shard_expansion,
+    ValidationError, default_timeouts, shard_expansion,
     targets::{self, TargetContext},
 };
 use crate::error::{shortened, some_of};
 
+/// Shortest timeout of a schedule without one. `default_timeouts` extends it.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// The same for a startup task.
 const DEFAULT_STARTUP_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Resolves schedules and startup tasks.
@@ -97,14 +100,13 @@ fn schedule(
             format!("must be shorter than every ({every}), or ticks would change places"),
         ));
     }
-    let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT);
     let retry = retry(retries.as_ref(), Retry::SCHEDULE, &field, errors);
     let target = targets::of_schedule(context, written_target, tenants.as_ref(), &field, errors);
     if errors.len() > before {
         return None;
     }
 
-    Some(agent_config::Schedule {
+    let mut resolved = agent_config::Schedule {
         name: name.clone(),
         cron: parsed.ok()?.map(|cron| cron.portable().to_owned()),
         every_ms: every.map(Duration::as_millis),
@@ -112,12 +114,18 @@ fn schedule(
         workdays: workdays.cloned(),
         overlap: overlap.unwrap_or_default(),
         jitter_ms: jitter.map(Duration::as_millis).unwrap_or_default(),
-        timeout_ms: timeout.as_millis() + target.as_ref()?.grace_ms(),
+        timeout_ms: timeout.unwrap_or(DEFAULT_TIMEOUT).as_millis() + target.as_ref()?.grace_ms(),
+        default_timeout_ms: None,
         on_timeout: on_timeout.unwrap_or_default(),
         on_interrupt: on_interrupt.unwrap_or_default(),
         retry,
         suspend: suspend.unwrap_or_default(),
         catch_up: resolved_catch_up(catch_up.as_ref()),
+        runs_latest: catch_up.as_ref().is_none_or(|written| {
+            written.window.is_none() && written.policy != CatchUpPolicy::None
+        }),
+        // `build` adds it.
+        requested_at: None,
         pause_on_failure: pause_on_failure.unwrap_or_default(),
         // `annotations` adds these.
         triggers: Vec::new(),
@@ -136,7 +144,11 @@ fn schedule(
         run_on: run_on.unwrap_or_default(),
         workloads: workloads.clone().unwrap_or_default(),
         target: target?,
-    })
+    };
+    if timeout.is_none() {
+        resolved.default_timeout_ms = default_timeouts::of_schedule(&resolved);
+    }
+    Some(resolved)
 }
 
 fn one_line(text: &str) -> String {
@@ -175,24 +187,31 @@ fn startup(
     } = task;
     let field = |part: &str| format!("startups[{name}].{part}");
     let run = run.unwrap_or_default();
-    let timeout = timeout.unwrap_or(DEFAULT_STARTUP_TIMEOUT);
     let retry = retry(retries.as_ref(), Retry::STARTUP, &field, errors);
     let target = targets::of_startup(context, written_target, &field, errors);
     if errors.len() > before {
         return None;
     }
 
-    Some(agent_config::Startup {
+    let mut resolved = agent_config::Startup {
         name: name.clone(),
         run,
         after: after.clone().unwrap_or_default(),
         gate: gate.unwrap_or_default(),
-        timeout_ms: timeout.as_millis() + target.as_ref()?.grace_ms(),
+        timeout_ms: timeout.unwrap_or(DEFAULT_STARTUP_TIMEOUT).as_millis()
+            + target.as_ref()?.grace_ms(),
+        default_timeout_ms: None,
+        // `build` adds it.
+        block_key: None,
         retry,
         has_default_retry: retries.is_none(),
         target: target?,
         unusable: None,
-    })
+    };
+    if timeout.is_none() {
+        resolved.default_timeout_ms = default_timeouts::of_startup(&resolved);
+    }
+    Some(resolved)
 }
 
 fn retry(

@@ -33,6 +33,8 @@ pub(super) fn task(app: &App, schedules: &[Schedule], startups: &[Startup]) -> O
         after: before.map(|task| task.name.clone()).collect(),
         gate: Gate::Ready,
         timeout_ms: TIMEOUT_MS,
+        default_timeout_ms: None,
+        block_key: None,
         retry: RETRY,
         target: Target::WarmUp(WarmUpTarget {
             tenants: tenants(app, schedules),

@@ -114,9 +114,19 @@ impl Core {
         // Take the highest offset that a majority has reached. With fewer readings than that, take the lowest one.
         known.get(known.len().saturating_sub(rank)).copied()
     }
+
+    /// Returns the time of day since which a majority has been intact, in nanoseconds since 1970. It has each record
+    /// that was stored since then. Only nodes that have promised `token` count: the others may have restarted unnoticed.
+    #[must_use]
+    pub fn intact_since(&self, token: u64) -> Option<i128> {
+        let voters = self.nodes.iter().filter(|node| node.promised == token);
+        let mut times: Vec<_> = voters.filter_map(|node| node.intact_since).collect();
+        times.sort_unstable();
+        Some(times.get(self.majority() - 1)? + self.time_offset()?)
+    }
 }
 
-fn nanos(span: Duration) -> i128 {
+pub(super) fn nanos(span: Duration) -> i128 {
     i128::try_from(span.as_nanos()).unwrap_or(i128::MAX)
 }
 

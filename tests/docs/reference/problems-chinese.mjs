@@ -14,12 +14,10 @@ export const LONGER_ADVICE = {
     '某个策略、webhook 或配额拒绝了这次修改，或者将会拒绝新的 Pod。请放行 agent 的容器，或者设置 `agent.resources`。提示信息会指出原因。Operator 每分钟重试一次。',
   RedisNotChecked: '请留意新 Pod 能否就绪。如果提示信息提到注解 `cabloy.io/skip-redis-test`，现在可以删除它。',
   RolloutPending: '`rollout.onRedisChange` 是 Manual，所以 Pod 仍在使用旧配置。可以重启 Pod 时，请把它改为 `Restart`。',
-  StartupFailed: '如果命令已超时，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行。如果是代码有错，请用新标签发布修复后的镜像。否则请排除故障，再运行 `cabloy run startup/NAME`。',
   AwaitingMigration: '对启动任务，重启最多等到这次尝试的 `timeout`；对 `fileVersion` 的步骤，最多等待工作负载的 `progressDeadlineSeconds`。新镜像的第一个 Pod 有两分钟时间来开始迁移。如果迁移卡住了，而这次修改正是为了修复它，请删除提示中的 Pod。',
   StartupProbeTooShort: 'Operator 不会修改这个工作负载。请按提示信息中的数值设置 `failureThreshold`，或缩短该启动任务的 `timeout`。',
   StartupBypassed: `${STAYS_AN_HOUR}请在应用日志中查找失败的请求，并重试失败的作业。`,
   SuspensionLost: `${STAYS_AN_HOUR}如果任务仍不应执行，请再次运行 \`cabloy suspend NAME\`。发布时不要使用 \`kubectl replace --force\`。`,
-  ImageChanged: '请先运行 `kubectl rollout restart`，让所有 Pod 使用新的构建，再运行 `cabloy run startup/NAME`。请给每次构建单独的标签。',
   Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
   Timeout:
     '某个锁服务器卡顿，或距离太远。如果提示信息给出了往返时间，请写 `agent.election.ttl: 10s`，或改用更近的服务器。否则请检查 Redis 的负载和域名解析。',

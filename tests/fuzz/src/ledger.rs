@@ -38,6 +38,7 @@ fn lead(records: &Records) {
     let config = Config {
         capabilities: Capabilities::ALL,
         member: cabloy_engine::any_pod::Member::default(),
+        intact_since: None,
         pod_created: jiff::Timestamp::UNIX_EPOCH,
         token: 1,
         environment: RuntimeEnvironment::Pod("hash".into()),

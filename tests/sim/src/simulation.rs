@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Schedule};
 use cabloy_redlock::core::{CallId, Event, NodeId, Timer};
-use cabloy_redlock::message::{Body, NodeMessage, Reply, Request};
+use cabloy_redlock::message::{Body, Incarnation, NodeMessage, Reply, Request};
 use cabloy_redlock::model::{ModelNode, NodeState};
 use cabloy_redlock::node_sets::{Epoch, NodeList};
 use cabloy_redlock::rule::{Rule, Rules};
@@ -157,6 +157,8 @@ pub(crate) struct Server {
     pub(crate) restarts: u32,
     /// Older data, for restarts.
     pub(crate) snapshots: Vec<NodeState>,
+    /// The last incarnation that was intact, and the time of its first such reply.
+    intact_since: Option<(Incarnation, Time)>,
 }
 
 impl Server {
@@ -172,7 +174,19 @@ impl Server {
             jumped: 0,
             restarts: 0,
             snapshots: Vec::new(),
+            intact_since: None,
         }
+    }
+
+    /// Works like `prelude.lua`.
+    fn intact_for(&mut self, reply: &Reply, now: Time) -> Option<Duration> {
+        if !reply.intact || self.model.hides_run_id {
+            return None;
+        }
+        let noted = &mut self.intact_since;
+        noted.take_if(|(incarnation, _)| *incarnation != reply.incarnation);
+        let (_, since) = noted.get_or_insert_with(|| (reply.incarnation.clone(), now));
+        Some(Duration::from_nanos(now - *since))
     }
 }
 
@@ -821,6 +835,7 @@ impl Simulation {
         let was_intact = server.intact;
         let (mut reply, messages) = server.model.apply(local, request);
         reply.is_full = server.full;
+        reply.intact_for = server.intact_for(&reply, self.now);
         if server.full && reply.accepted && faults::needs_memory(request) {
             let stats = &mut self.outcome.stats;
             stats.writes_while_full += 1;

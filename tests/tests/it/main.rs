@@ -11,6 +11,7 @@ mod argo_rollouts;
 mod cabloy_v4;
 mod cli;
 mod clusters;
+mod defaults;
 mod dependencies;
 mod deploys;
 mod dist;

@@ -29,7 +29,7 @@ fn migration() -> serde_json::Value {
 
 #[tokio::test]
 #[ignore = "e2e"]
-async fn nightly_a_restart_migrates_latest_and_another_reused_tag_warns() {
+async fn a_rollout_migrates_a_new_build_of_a_tag_and_a_replaced_pod_warns() {
     let cluster = require_node!();
     let stage = Testbed::new(cluster, "tags", &SERVERS).await;
     let tag = async |image: &str, name: &str| {
@@ -54,13 +54,11 @@ async fn nightly_a_restart_migrates_latest_and_another_reused_tag_warns() {
         .await;
     assert_migrations(&stage, 1).await;
     rollout("restart").await;
-    assert_migrations(&stage, 2).await;
-    rollout("undo").await;
-    assert_migrations(&stage, 2).await;
+    assert_migrations(&stage, 1).await;
 
     tag("shop:1", "shop:staging").await;
     deploy("staging").await;
-    assert_migrations(&stage, 3).await;
+    assert_migrations(&stage, 2).await;
     // The app's image is only Node.js, so any other image with it is a new build.
     let (tar, name) = tokio::task::spawn_blocking(cabloy_tests::images::cabloy_v4::app)
         .await
@@ -69,22 +67,20 @@ async fn nightly_a_restart_migrates_latest_and_another_reused_tag_warns() {
     cluster.import_image(&tar).await;
     tag(&name, "shop:staging").await;
     rollout("restart").await;
+    assert_migrations(&stage, 3).await;
+
+    tag("shop:1", "shop:staging").await;
+    stage
+        .kubectl(&["delete", "pods", "--selector=app=shop-web"])
+        .await;
     let warning = stage
         .condition("StartupsDone", "False", "ImageChanged", POD)
         .await;
-    assert!(
-        format!("{warning:?}").contains("cabloy run startup/migrate"),
-        "{warning:?}"
-    );
+    assert!(warning.contains("kubectl rollout restart"), "{warning}");
 
-    stage.rolled_out("deployment/shop-web").await;
-    let user = User {
-        kubeconfig: cluster.kubeconfig(),
-        namespace: stage.namespace(),
-    };
-    user.expect(&["run", "startup/migrate"], 0, "ok").await;
+    rollout("restart").await;
+    assert_migrations(&stage, 3).await;
     stage.condition("StartupsDone", "True", "", OPERATOR).await;
-    assert_migrations(&stage, 4).await;
 }
 
 #[tokio::test]

@@ -143,8 +143,7 @@ async fn add_schedules(stage: &Testbed) {
     in_worker["workloads"] = json!([WORKER]);
     schedules.push(in_worker);
     schedules.extend((1..=4).map(|number| schedule(&format!("at-once-{number}"), &script)));
-    let workloads =
-        json!([{"name": WEB, "nodeOptions": HEAP}, {"name": WORKER, "nodeOptions": HEAP}]);
+    let workloads = json!([{"name": WEB, "nodeOptions": HEAP}, {"name": WORKER}]);
     stage
         .edit(&json!({"schedules": schedules, "workloads": workloads}))
         .await;
@@ -253,11 +252,6 @@ async fn commands_never_harm_an_app_of_nestjs() {
     deploy(stage).await;
     follow_the_page(stage).await;
 
-    let status = until_status_has(mei, "NodeOptionsOverridden").await;
-    assert!(
-        status.contains(&format!("without {HEAP}: write that in")),
-        "{status}"
-    );
     add_schedules(stage).await;
     stage.condition("AgentsHealthy", "True", "", POD).await;
 

@@ -211,6 +211,8 @@ fn placeholder_task(task: &Value) -> Startup {
         after: Vec::new(),
         gate: gate(task),
         timeout_ms: 1,
+        default_timeout_ms: None,
+        block_key: None,
         retry: Retry::STARTUP,
         target: Target::Http(HttpTarget {
             path: "/".to_owned(),

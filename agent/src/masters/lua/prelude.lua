@@ -2,7 +2,7 @@
 -- Numbers are stored as text, because Lua formats large ones as floating point. Tokens stay below 2^53, so comparisons
 -- are exact.
 local time = redis.call('TIME')
-local memory = redis.call('HMGET', KEYS[2], 'run', 'mark', 'promised', 'marked_run', 'marked', 'led', 'lease', 'format', 'epoch')
+local memory = redis.call('HMGET', KEYS[2], 'run', 'mark', 'promised', 'marked_run', 'marked', 'led', 'lease', 'format', 'epoch', 'intact_since')
 
 -- The format of the state, as in `Format::NUMBER`. A newer one might be misunderstood, so each script ends here.
 local FORMAT = '2'
@@ -21,7 +21,8 @@ end
 
 -- If the server does not tell scripts its run ID, its state counts as its own. Then a restart with old data is unnoticed.
 local info = redis.pcall('INFO', 'server')
-local run = type(info) == 'string' and string.match(info, 'run_id:(%x+)') or memory[1] or '-'
+local run_id = type(info) == 'string' and string.match(info, 'run_id:(%x+)')
+local run = run_id or memory[1] or '-'
 
 -- The state is intact if it belongs to the current incarnation of the server. Otherwise, the server was restarted
 -- without it or with an older copy, or was flushed, or Redis evicted the records. Such a server is amnesiac: it cannot
@@ -33,6 +34,19 @@ if intact then
     mark = memory[2]
 elseif memory[4] == run then
     mark = memory[5]
+end
+
+-- The first script that finds an incarnation intact notes the time. A failover to a replica is a new incarnation, so
+-- this tells more than the uptime of the server.
+local intact_seconds = false
+if intact and run_id then
+    local incarnation = run .. ' ' .. mark
+    local since, noted = string.match(memory[10] or '', '^(%d+) (.*)$')
+    if noted ~= incarnation then
+        since = time[1]
+        redis.pcall('HSET', KEYS[2], 'intact_since', since .. ' ' .. incarnation)
+    end
+    intact_seconds = math.max(time[1] - since - 1, 0)
 end
 
 -- The state contains the owner and the TTL of the lock. The lock must not last longer than this TTL. It can seem longer
@@ -101,7 +115,7 @@ local function answer(accepted, body)
     return {
         accepted and 1 or 0, run, mark, (intact and 1 or 0) + (led and 2 or 0) + (full and 4 or 0), promised,
         owner, owner and redis.call('PTTL', KEYS[1]) or 0,
-        time[1], time[2], body or {},
+        time[1], time[2], intact_seconds, body or {},
     }
 end
 

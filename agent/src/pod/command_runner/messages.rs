@@ -58,6 +58,9 @@ pub(super) struct RunnerCall {
     deadline: Timestamp,
     /// Time until the deadline. That is by the clock of Redis, which the runner does not have.
     left_ms: u128,
+    /// Part of that time which the attempt must get. A startup probe may cut the rest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    min_left_ms: Option<u64>,
     /// As text, because JavaScript would round it.
     token: Option<String>,
     shard: Option<u32>,
@@ -78,6 +81,7 @@ impl RunnerCall {
             attempt: call.attempt,
             deadline: call.deadline,
             left_ms: left.as_millis(),
+            min_left_ms: call.min_timeout_ms,
             token: call.token.map(|token| token.to_string()),
             shard: task.shard().map(|shard| shard.index),
             shards: task.shard().map(|shard| shard.total),

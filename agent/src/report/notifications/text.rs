@@ -247,6 +247,7 @@ impl Style<'_> {
         let purpose = match item.command {
             Some(Remedy::Rewind) => texts.to_rewind,
             Some(Remedy::Inspect) => texts.to_inspect,
+            Some(Remedy::Cancel) => texts.to_cancel,
             Some(Remedy::Free) => texts.to_free,
             _ if item.ticks.is_some() => texts.to_run,
             Some(Remedy::Repair) => texts.to_repair,

@@ -10,7 +10,7 @@ use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AppFailure, AppStatus, Problem, StartupState, StartupStatus};
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::Place;
+use cabloy_crds::schedule_state::{Place, describe_slow_startup};
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::startup::StartupPlan;
 use jiff::Timestamp;
@@ -135,17 +135,29 @@ fn ignored_databases(config: &ConfigState) -> BTreeSet<Problem> {
         .collect()
 }
 
-pub(super) fn startup_problems(startups: &[StartupStatus]) -> impl Iterator<Item = Problem> {
-    startups
-        .iter()
-        .filter(|task| task.state == StartupState::Failed)
-        .map(|task| {
-            problem(
-                ProblemKind::StartupFailed,
-                format!("{}: {}", task.name, task.message),
-                Some(TaskId::Startup(&task.name).path()),
-            )
-        })
+pub(super) fn startup_problems(
+    startups: &[StartupStatus],
+    now: Timestamp,
+) -> impl Iterator<Item = Problem> {
+    startups.iter().filter_map(move |task| {
+        let (kind, message) = match task.state {
+            StartupState::Failed => (ProblemKind::StartupFailed, task.message.clone()),
+            StartupState::Done if task.is_blocked => {
+                (ProblemKind::StartupBlocked, task.message.clone())
+            }
+            StartupState::Running if !task.silent => (
+                ProblemKind::StartupSlow,
+                describe_slow_startup(task.start?, task.pod.as_deref()?, now)?,
+            ),
+            StartupState::Done | StartupState::Running | StartupState::Pending => return None,
+        };
+        let path = TaskId::Startup(&task.name).path();
+        Some(problem(
+            kind,
+            format!("{}: {message}", task.name),
+            Some(path),
+        ))
+    })
 }
 
 pub(super) fn silent_startups(startups: &[StartupStatus], place: Place<'_>) -> Vec<Problem> {

@@ -65,6 +65,7 @@ fn settings(runs: &Runs, term: &Term, capabilities: Capabilities) -> Config {
         token: term.token(),
         environment: runs.pod.identity.environment.clone(),
         pod_created: runs.startups.pod_age.creation(term.time()),
+        intact_since: term.intact_since(),
         capabilities,
         // A process leads at most once with the same token.
         nonces: format!("{}-{}", runs.pod.process, term.token()),

@@ -108,6 +108,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         .iter()
         .filter(|task| task.run == StartupRun::OncePerRevision);
     let revision = Revision {
+        awaits_image: false,
         outdated: false,
         port: None,
         position: None,
@@ -127,6 +128,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         unprobed_ports.insert(String::new(), UnprobedPort { is_declared: false });
     }
     AgentFile {
+        resource: None,
         format: cabloy_crds::format::Format,
         cluster: format!(
             "{}/{}",

@@ -1,4 +1,4 @@
-//! Warns of schedules that a short outage or a deploy would cost their run, and of jobs that overtake a migration.
+//! Warns of schedules that a deploy would cost their run, and of jobs that overtake a migration.
 
 use cabloy_crds::agent_config::Target;
 use cabloy_crds::enums::{Framework, Gate, OnInterrupt, StartupRun};
@@ -12,16 +12,6 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
     let mut rows = Vec::new();
     for (written, schedule) in schedules {
         let mut add = |section: Section, text: &str| rows.push(section.row(&written.name, text));
-        let is_narrow = written.catch_up.as_ref().is_none_or(|rule| {
-            rule.window.is_none() && rule.policy != cabloy_crds::enums::CatchUpPolicy::None
-        });
-        if schedule.is_rare() && is_narrow {
-            add(
-                Section::Warnings,
-                "one minute without a leader costs it a tick: write catchUp: {policy: Latest, \
-                 window: 6h}",
-            );
-        }
         let runners = planned
             .workloads
             .iter()
@@ -43,8 +33,8 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
                 _ => format!("the pod's terminationGracePeriodSeconds, {grace} s"),
             };
             let text = format!(
-                "a deploy ends a run after {limit}, whatever its timeout is: write onInterrupt: \
-                 Retry to repeat it"
+                "a deploy ends a run after {limit}, whatever its timeout is: if it is safe to \
+                 repeat, write onInterrupt: Retry"
             );
             add(
                 if schedule.retry.limit == 0 {

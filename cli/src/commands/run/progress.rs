@@ -29,6 +29,8 @@ pub enum Progress {
     },
     Done,
     Failed(String),
+    /// The request has finished without a run, for this reason.
+    Needless(String),
 }
 
 /// What the command has seen of a request. The leader reports only the last results.
@@ -88,7 +90,10 @@ impl<'a> ProgressTracker<'a> {
             return Progress::Failed(hint);
         }
         if let Request::Rerun(..) = self.request {
-            return startup_progress(app, name, id);
+            return match stored.and_then(|stored| stored.message.clone()) {
+                Some(why) => Progress::Needless(why),
+                None => startup_progress(app, name, id),
+            };
         }
         let Ok(shards) = app.shards(name) else {
             return Progress::Failed("the schedule was removed".into());

@@ -454,6 +454,10 @@ fn details(
                 format!("when the clock is right: {}", cluster.command("rewind")),
             ]
         }
+        Some(ProblemKind::RunSlow) => {
+            let cancel = cluster.command(&format!("cancel {}", schedule.name));
+            vec![message, format!("{}: {cancel}", EN.to_cancel)]
+        }
         Some(ProblemKind::RunSilent) => {
             let advice = evaluation
                 .lost_pod

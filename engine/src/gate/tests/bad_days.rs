@@ -33,7 +33,7 @@ fn a_command_that_has_timed_out_waits_for_a_person_also_in_a_new_pod_and_in_an_o
         let status = pod.status();
         assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
         assert_eq!(
-            (status.state, status.timed_out),
+            (status.state, status.is_blocked),
             (StartupState::Failed, true)
         );
         for part in ["database may still work", "cabloy run startup/migrate"] {
@@ -46,38 +46,6 @@ fn a_command_that_has_timed_out_waits_for_a_person_also_in_a_new_pod_and_in_an_o
         pod.read(501, &[]);
         assert_eq!(pod.candidacy(), Candidacy::NeedsLease);
     }
-}
-
-#[test]
-fn a_timeout_is_retried_if_the_user_wrote_retry_or_the_target_is_a_route() {
-    let mut route = migrate();
-    route["hasDefaultRetry"] = json!(true);
-    for (task, record) in [
-        (command(false), timed_out(NEW)),
-        (route, claimed(NEW, "web-2")),
-    ] {
-        let mut pod = Pod::of("new", &[task]);
-        pod.read(500, &[record]);
-        assert_eq!(pod.candidacy(), Candidacy::NeedsLease);
-    }
-}
-
-#[test]
-fn a_command_that_has_timed_out_does_not_start_in_a_workload_with_another_image() {
-    let other = "u/migrate/of-worker";
-    let mut pod = Pod::of("new", &[command(true)]);
-    let position = json!({"workload": "worker", "owner": "worker", "number": 1});
-    let worker = json!({"startups": {"migrate": "of-worker"}, "position": position});
-    pod.file
-        .revisions
-        .insert("worker".to_owned(), serde_json::from_value(worker).unwrap());
-    let workloads = json!({"web": {"elect": true}, "worker": {"elect": false}});
-    pod.file.workloads = serde_json::from_value(workloads).unwrap();
-    pod.gate.copy_runs([&Run::from_record(&timed_out(other))]);
-    pod.read(500, &[]);
-    assert_eq!(pod.candidacy(), Candidacy::Withdrawn);
-    let message = "it was stopped in workload worker, and waits for cabloy run startup/migrate";
-    pod.assert_shows(StartupState::Pending, message);
 }
 
 #[test]
@@ -197,9 +165,9 @@ fn a_command_that_was_killed_for_its_memory_waits_for_a_person() {
         )],
     );
     let status = &pod.gate.tasks(pod.now)[0];
-    assert!(status.timed_out && !pod.candidacy().is_candidate());
+    assert!(status.is_blocked && !pod.candidacy().is_candidate());
     assert!(
-        status.message.contains("raise the memory limit, and start"),
+        status.message.contains("raise the memory limit, and allow"),
         "{}",
         status.message
     );

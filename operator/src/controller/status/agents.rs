@@ -150,11 +150,9 @@ pub(super) fn changed_images(
     cabloy_plan::changed_images(validated, observed)
         .into_iter()
         .map(|ChangedImage { task, pod, image }| {
-            let id = TaskId::Startup(&task);
             let message = format!(
-                "pod {pod} runs another build of {image} than task {task} has run on: give all \
-                 pods that build with kubectl rollout restart, then run cabloy run {id}, and \
-                 give each build its own tag"
+                "pod {pod} runs another build of {image} than task {task} has run on: kubectl \
+                 rollout restart gives all pods that build, and runs the task"
             );
             Finding::new(ProblemKind::ImageChanged, message)
         })

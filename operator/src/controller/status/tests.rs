@@ -119,7 +119,7 @@ fn warm() -> agent_status::StartupStatus {
         silent: false,
         lost_pod: None,
         delegated: false,
-        timed_out: false,
+        is_blocked: false,
         until: None,
         reason: None,
         name: "warm-up".into(),

@@ -66,6 +66,7 @@ pub(super) fn findings(applied: &Applied, observed: &ObservedState) -> Vec<Findi
                     blocked.kind(),
                     format!("{reference}: {blocked}"),
                 ));
+                findings.extend(waiting_deploy(reference, observed));
             }
             WorkloadOutcome::Applied { live, notes } => {
                 findings.extend(
@@ -83,6 +84,17 @@ pub(super) fn findings(applied: &Applied, observed: &ObservedState) -> Vec<Findi
         }
     }
     findings
+}
+
+/// Returns the problem of a Deployment that starts no new pod, because the operator cannot inject it.
+pub(super) fn waiting_deploy(reference: &WorkloadRef, observed: &ObservedState) -> Option<Finding> {
+    observed.live(reference)?.awaits_injection().then(|| {
+        let message = format!(
+            "{reference}: its deploy waits, because new pods would lack the resource's settings: \
+             fix the other problem, and it continues"
+        );
+        Finding::new(ProblemKind::DeployWaiting, message)
+    })
 }
 
 fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Finding> {

@@ -201,6 +201,10 @@ data:
           }
         ]
       },
+      "resource": {
+        "uid": "uid-of-mall",
+        "since": "1970-01-01T00:00:00Z"
+      },
       "app": {
         "name": "shop",
         "framework": "cabloy4",
@@ -260,6 +264,7 @@ data:
             "maxDelayMs": 60000
           },
           "suspend": false,
+          "runsLatest": true,
           "target": {
             "http": {
               "path": "/api/shop/report/nightly",
@@ -284,6 +289,7 @@ data:
             "maxDelayMs": 60000
           },
           "suspend": false,
+          "runsLatest": true,
           "target": {
             "queue": {
               "role": "queue",
@@ -321,6 +327,7 @@ data:
             "maxDelayMs": 60000
           },
           "suspend": false,
+          "runsLatest": true,
           "target": {
             "broadcast": {
               "role": "broadcast",
@@ -346,6 +353,7 @@ data:
             "maxDelayMs": 60000
           },
           "suspend": false,
+          "runsLatest": true,
           "takesOver": "shop-report.sync",
           "target": {
             "bean": {
@@ -368,6 +376,8 @@ data:
           "after": [],
           "gate": "Ready",
           "timeoutMs": 600000,
+          "defaultTimeoutMs": 86400000,
+          "blockKey": "4d975977",
           "retry": {
             "limit": 5,
             "initialDelayMs": 1000,
@@ -483,7 +493,7 @@ data:
       "revisions": {
         "new": {
           "startups": {
-            "migrate": "6bcc66e1c4ec"
+            "migrate": "9947358646cc"
           },
           "position": {
             "workload": "web",
@@ -494,7 +504,7 @@ data:
         "old": {
           "outdated": true,
           "startups": {
-            "migrate": "b30174c779ce"
+            "migrate": "0fb9f0e1b3a1"
           },
           "position": {
             "workload": "web",
@@ -515,10 +525,10 @@ data:
       "floor": {
         "token": 0,
         "startups": {},
-        "startupInputs": {
+        "startupDigests": {
           "migrate": {
-            "6bcc66e1c4ec": "37f64fedb726",
-            "b30174c779ce": "51797cb8f35e"
+            "0fb9f0e1b3a1": "51797cb8f35e",
+            "9947358646cc": "37f64fedb726"
           }
         },
         "configVersion": 1
@@ -875,6 +885,7 @@ immutable: true
 kind: ConfigMap
 metadata:
   annotations:
+    cabloy.io/container-inputs: fe4c07f571
     cabloy.io/redis-inputs: 4b40468e4b
     cabloy.io/workload-inputs: b2d0a1744d
   labels:

@@ -70,6 +70,7 @@ immutable: true
 kind: ConfigMap
 metadata:
   annotations:
+    cabloy.io/container-inputs: fe4c07f571
     cabloy.io/redis-inputs: 234806760d
     cabloy.io/workload-inputs: 2ede38daf4
   labels:

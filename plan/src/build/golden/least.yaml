@@ -163,6 +163,10 @@ data:
           }
         ]
       },
+      "resource": {
+        "uid": "uid-of-mall",
+        "since": "1970-01-01T00:00:00Z"
+      },
       "app": {
         "name": "shop",
         "framework": "cabloy4",
@@ -533,6 +537,7 @@ immutable: true
 kind: ConfigMap
 metadata:
   annotations:
+    cabloy.io/container-inputs: fe4c07f571
     cabloy.io/redis-inputs: fa1b1bede1
     cabloy.io/workload-inputs: b6d9f3918d
   labels:

@@ -56,6 +56,10 @@ data:
           }
         ]
       },
+      "resource": {
+        "uid": "uid-of-mall",
+        "since": "1970-01-01T00:00:00Z"
+      },
       "app": {
         "name": "shop",
         "framework": "vona",
@@ -341,6 +345,7 @@ immutable: true
 kind: ConfigMap
 metadata:
   annotations:
+    cabloy.io/container-inputs: fe4c07f571
     cabloy.io/redis-inputs: 60d6d8c5e0
     cabloy.io/workload-inputs: b6d9f3918d
   labels:

@@ -36,8 +36,8 @@ pub(super) fn updates_agent_now(
         return true;
     }
 
-    // A rollback often has no ready pod, and always with `Recreate`. A new revision would replace the pods that start,
-    // and with the tag `latest` it would run a migration. So only an agent that cannot start is a reason.
+    // A rollback often has no ready pod, and always with `Recreate`. A new revision would replace the pods that start.
+    // So only an agent that cannot start is a reason.
     let is_down = live.is_down(target.workload.reference.kind);
     is_down
         && (!is_rolled_back(live, observed)

@@ -40,25 +40,30 @@ pub(super) fn plan(
         return Ok(None);
     }
 
-    let mut startup_probe = None;
     let own_probe = &container["startupProbe"];
-    let liveness = &container["livenessProbe"];
     let holds_app = !file.before_boot.is_empty();
     if holds_app && own_probe.is_object() {
         file.startup_seconds = Some(checked_time(own_probe, validated)?);
-    } else if holds_app && liveness.is_object() {
-        // The app keeps the time for its start that it had.
-        let delay = liveness["initialDelaySeconds"].as_i64().unwrap_or_default();
-        startup_probe = Some(json!({
-            "httpGet": { "path": format!("{STARTED_PATH}?delay={delay}"), "port": AGENT_PORT },
-            "periodSeconds": 1,
-            "failureThreshold": i32::MAX,
-        }));
     }
+    let startup_probe = startup_probe(container, "delay").filter(|_| holds_app);
     Ok(Some(Commands {
         file,
         startup_probe,
     }))
+}
+
+/// Returns a probe that keeps the liveness probe of a container away until the migrations are done, if it needs one. The
+/// container keeps the time for its start that it had: `parameter` tells the agent about it.
+pub(super) fn startup_probe(container: &Value, parameter: &str) -> Option<Value> {
+    let liveness = &container["livenessProbe"];
+    let delay = liveness["initialDelaySeconds"].as_i64().unwrap_or_default();
+    (liveness.is_object() && !container["startupProbe"].is_object()).then(|| {
+        json!({
+            "httpGet": { "path": format!("{STARTED_PATH}?{parameter}={delay}"), "port": AGENT_PORT },
+            "periodSeconds": 1,
+            "failureThreshold": i32::MAX,
+        })
+    })
 }
 
 /// Returns the seconds after which a startup probe restarts the container, if one attempt at each task fits into them.

@@ -48,16 +48,20 @@ pub(super) fn hints(
         // A generic app gets the variable with its first command.
         let gains_variable =
             !has_preload(validated.app.framework) && !has_node_options(live, target.container);
-        let has_sources = items_of(&container["envFrom"]).next().is_some();
-        if has_sources && !fields.reports_node_options() {
+        let has_secret =
+            items_of(&container["envFrom"]).any(|source| source["secretRef"].is_object());
+        let may_lose_flags = !fields.appends_flags(target.container)
+            && (has_secret || target.with_env_flags.contains(target.container));
+        if may_lose_flags && !fields.reports_node_options() {
             notes.push(WorkloadNotice::EnvFrom);
         } else if workload.node_options.is_empty()
+            && !fields.appends_flags(target.container)
             && (gains_variable || is_first_injection(workload, live, observed))
         {
             notes.push(WorkloadNotice::ImageNodeOptions);
         }
     }
-    notes.extend(of_migrations(target, live, container));
+    notes.extend(of_migrations(target, live, container, fields));
     let available = target.agent_image();
     if let Some(current) = fields.agent().and_then(|agent| agent["image"].as_str())
         && current != available
@@ -71,7 +75,12 @@ pub(super) fn hints(
 }
 
 /// Returns what weakens the promise that old pods serve, and new code waits, until a migration has succeeded.
-fn of_migrations(target: &Target<'_>, live: &LiveWorkload, app: &Value) -> Vec<WorkloadNotice> {
+fn of_migrations(
+    target: &Target<'_>,
+    live: &LiveWorkload,
+    app: &Value,
+    fields: &InjectedFields,
+) -> Vec<WorkloadNotice> {
     let has_migration = target
         .validated
         .startups
@@ -90,6 +99,7 @@ fn of_migrations(target: &Target<'_>, live: &LiveWorkload, app: &Value) -> Vec<W
         .chain(sidecars)
         .filter(|other| other["image"] == app["image"] && other["name"] != app["name"])
         .filter_map(|other| other["name"].as_str())
+        .filter(|name| !fields.holds(name))
         .map(|name| WorkloadNotice::ContainerNotGated(name.to_owned()))
         .collect();
     if spec["strategy"]["type"] == "Recreate" {

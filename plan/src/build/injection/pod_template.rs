@@ -2,12 +2,14 @@
 //! volumes and mounts. [`super::agent_sidecar`] renders the agent's container.
 
 use super::commands::Commands;
+use super::other_containers::WaitingContainer;
 use crate::build::boot_config_map::{can_borrow, has_preload};
 use crate::build::{BootConfig, Settings, former_secrets};
+use crate::env_from;
 use crate::validate::{Secret, ValidatedCluster, Workload};
 use cabloy_crds::object_names::{
-    APP_CONFIG_VOLUME, CONFIG_VOLUME, FORMER_SECRETS_VOLUME, HEADER_SECRET_VOLUME, NOTIFY_VOLUME,
-    SIGNING_VOLUME, STATE_VOLUME,
+    APP_CONFIG_VOLUME, CONFIG_VOLUME, CONTAINER_INPUTS, FORMER_SECRETS_VOLUME,
+    HEADER_SECRET_VOLUME, NOTIFY_VOLUME, SIGNING_VOLUME, STATE_VOLUME, WAIT_VOLUME,
 };
 use cabloy_crds::{
     digest::hex,
@@ -38,6 +40,10 @@ pub(super) struct Target<'a> {
     pub pre_stop: Option<i64>,
     /// `None` if the resource has no command.
     pub commands: Option<Commands>,
+    /// Further containers that wait for the migrations.
+    pub waiting: Vec<WaitingContainer>,
+    /// Containers whose `envFrom` sets `NODE_OPTIONS`.
+    pub with_env_flags: BTreeSet<String>,
     pub secrets_changed_at: Option<String>,
     /// Files of servers that roles have left, as `<secret>/<key>`.
     pub former_files: BTreeSet<String>,
@@ -63,7 +69,26 @@ impl Target<'_> {
         let fields = self.fields("").to_string();
         let name = boot.name(identity, &[&reference, &fields]);
         let fields = format!("{:#}\n", self.fields(&name));
-        boot.config_map(identity, name, fields, self.inputs())
+        let containers = (CONTAINER_INPUTS.to_owned(), self.container_inputs());
+        let annotations = self.inputs().into_iter().chain([containers]);
+        boot.config_map(identity, name, fields, annotations)
+    }
+
+    /// Returns the digest of what the fields take from the containers, beyond [`Self::inputs`].
+    pub(super) fn container_inputs(&self) -> String {
+        let with_flags = |name: &str| self.with_env_flags.contains(name);
+        let waiting: Vec<_> = self
+            .waiting
+            .iter()
+            .map(|other| {
+                json!([
+                    other.name,
+                    other.startup_probe.is_some(),
+                    with_flags(&other.name)
+                ])
+            })
+            .collect();
+        digest(&json!([with_flags(self.container), waiting]))
     }
 
     /// Returns the annotations of the boot `ConfigMap`, which show whether the user has changed a setting.
@@ -174,17 +199,27 @@ impl Target<'_> {
             .iter()
             .map(|script| format!("--require {BOOT_DIR}/{script}"))
             .collect();
-        let all = format!("{} {}", flags.join(" "), self.workload.node_options);
-        Some(all.trim().to_owned()).filter(|all| !all.is_empty())
+        let has_flags = !flags.is_empty() || !self.workload.node_options.trim().is_empty();
+        has_flags.then(|| self.with_user_flags(self.container, &flags.join(" ")))
+    }
+
+    /// Adds the flags of `nodeOptions` to `ours`, and those of the container's `envFrom`.
+    pub(super) fn with_user_flags(&self, container: &str, ours: &str) -> String {
+        let written = format!("{ours} {}", self.workload.node_options);
+        if self.with_env_flags.contains(container) {
+            format!("{} {}", written.trim(), env_from::REFERENCE)
+        } else {
+            written.trim().to_owned()
+        }
     }
 
     /// Returns the variables of the app's container.
     fn variables(&self) -> Vec<Value> {
         let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
         // Kubelet expands this with what `envFrom` has set, because it stands before our own value. A script then
-        // reports it to the agent.
+        // reports it to the agent, because the operator cannot see the flags in a Secret.
         if self.validated.agent.is_some() && !self.scripts().is_empty() {
-            env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": "$(NODE_OPTIONS)" }));
+            env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": env_from::REFERENCE }));
         }
         if let Some(flags) = self.node_options() {
             env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
@@ -262,7 +297,11 @@ impl Target<'_> {
         {
             app["startupProbe"] = probe.clone();
         }
-        pod["containers"] = json!([app]);
+        if !self.waiting.is_empty() {
+            volumes.push(json!({ "name": WAIT_VOLUME, "configMap": { "name": boot_config_map } }));
+        }
+        let waiting = self.waiting.iter().map(|other| other.fields(self));
+        pod["containers"] = [app].into_iter().chain(waiting).collect();
         pod["volumes"] = Value::Array(volumes);
         json!({
             "metadata": { "labels": { CLUSTER_LABEL: cluster }, "annotations": annotations },

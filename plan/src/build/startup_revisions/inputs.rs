@@ -1,10 +1,10 @@
-//! Remembers which image and target each revision of a startup task runs.
+//! Remembers which image, build and target each revision of a startup task runs.
 //!
-//! The name of a revision is a hash that covers settings such as `timeout` too. It must stay so, because the ledger has
-//! records under these names, and an earlier operator computes them after a rollback. Without this memory, an edit of a
-//! setting would repeat the migration of each release, and that of an older release fails on the newer database.
+//! The name of a revision is a hash that covers settings such as `timeout` too, and the ledger has records under these
+//! names. Without this memory, an edit of a setting would repeat the migration of each release, and that of an older
+//! release fails on the newer database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::{
     agent_config::{AgentFile, CommandsFile, Startup, Target},
@@ -14,30 +14,63 @@ use cabloy_crds::{
 };
 use serde_json::json;
 
-use super::{described_revision, is_finished, is_latest};
+use super::{described_revision, is_finished};
 use crate::{
-    build::{boot_config_map::stored_commands, workload_revisions::app_container},
+    build::{
+        boot_config_map::stored_commands, startup_images::migrated,
+        workload_revisions::app_container,
+    },
     former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
 };
 
-/// Digests of image and target, by task and by revision of the task.
+/// What each revision runs, by task and by revision of the task.
 #[derive(Debug, Default)]
-pub(in crate::build) struct TaskInputs(BTreeMap<String, BTreeMap<String, String>>);
+pub(in crate::build) struct TaskInputs {
+    /// Digests of the image's name and the target.
+    digests: BTreeMap<String, BTreeMap<String, String>>,
+    /// The `imageID` of the first pod, and of each pod in which a rerun has succeeded.
+    builds: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
+}
+
+/// What the known revisions of a task have in common with some pods.
+pub(super) enum Known<'a> {
+    /// This revision has their target and their build, as far as anybody can tell.
+    SameBuild(&'a str),
+    /// This revision has their target and their tag. Their build is not known yet.
+    SameTag(&'a str),
+    /// The revisions with their target and their tag stand for other builds.
+    OnlyOtherBuilds {
+        own: &'a str,
+    },
+    Nothing,
+}
 
 impl TaskInputs {
-    /// Reads the current file. A stored one may have no digests, but it describes its revisions.
+    /// Reads the current file. A stored one may have no digests or other ones, but it describes its revisions.
     pub(in crate::build) fn read(validated: &ValidatedCluster, observed: &ObservedState) -> Self {
         let Some(file) = &observed.agent_file else {
             return Self::default();
         };
-        let mut inputs = Self(file.operator_state.startup_inputs.clone());
+        let mut inputs = Self {
+            digests: file.operator_state.startup_digests.clone(),
+            builds: file.operator_state.startup_builds.clone(),
+        };
+        // Up to 0.6.0, the digest of `latest` has covered the rollout.
+        if file.resource.is_none() {
+            inputs.digests = file.operator_state.startup_inputs.clone();
+            let current = file.revisions.values().filter(|pods| !pods.outdated);
+            for (task, text) in current.flat_map(|pods| &pods.startups) {
+                let digests = inputs.digests.entry(task.clone()).or_default();
+                digests.remove(TaskRevision::parse(text).code);
+            }
+        }
         inputs.add_described(file, validated, observed);
         inputs
     }
 
-    /// Writes the digests of the revisions that `file` describes or lists as finished.
+    /// Writes the inputs of the revisions that `file` describes or lists as finished.
     pub(in crate::build) fn record(
         mut self,
         file: &mut AgentFile,
@@ -45,20 +78,10 @@ impl TaskInputs {
         observed: &ObservedState,
     ) {
         self.add_described(file, validated, observed);
-        for (task, digests) in &mut self.0 {
-            let finished = file.operator_state.startups.get(task).into_iter().flatten();
-            let described = file
-                .revisions
-                .values()
-                .filter_map(|revision| revision.startups.get(task));
-            let codes: Vec<_> = finished
-                .chain(described)
-                .map(|text| TaskRevision::parse(text).code)
-                .collect();
-            digests.retain(|code, _| codes.contains(&code.as_str()));
-        }
-        self.0.retain(|_, digests| !digests.is_empty());
-        file.operator_state.startup_inputs = self.0;
+        retain_known(&mut self.digests, file);
+        retain_known(&mut self.builds, file);
+        file.operator_state.startup_digests = self.digests;
+        file.operator_state.startup_builds = self.builds;
     }
 
     fn add_described(
@@ -72,51 +95,121 @@ impl TaskInputs {
                 continue;
             };
             for task in &file.startups {
-                if let Some(text) = described.startups.get(&task.name) {
-                    let digests = self.0.entry(task.name.clone()).or_default();
-                    digests
-                        .entry(TaskRevision::parse(text).code.to_owned())
-                        .or_insert_with(|| digest(validated, observed, revision, revision, task));
+                let Some(text) = described.startups.get(&task.name) else {
+                    continue;
+                };
+                let code = TaskRevision::parse(text).code;
+                let digests = self.digests.entry(task.name.clone()).or_default();
+                digests
+                    .entry(code.to_owned())
+                    .or_insert_with(|| digest(validated, observed, revision, task));
+
+                let succeeded = file.operator_state.startup_images.get(&task.name);
+                let mut new = succeeded.map_or_else(BTreeSet::new, |all| migrated(all, code));
+                if new.is_empty() && !described.awaits_image && self.of(&task.name, code).is_none()
+                {
+                    new.extend(build_of(validated, observed, revision));
+                }
+                for build in new {
+                    let of_task = self.builds.entry(task.name.clone()).or_default();
+                    let builds = of_task.entry(code.to_owned()).or_default();
+                    builds.insert(build.to_owned());
                 }
             }
         }
     }
 
-    /// Returns a known revision of the task with the image and the target of these pods.
+    /// Returns the builds of a revision, if any is known.
+    fn of(&self, task: &str, code: &str) -> Option<&BTreeSet<String>> {
+        self.builds.get(task)?.get(code)
+    }
+
+    /// Compares the pods of a revision with the known revisions of the task.
     pub(super) fn find<'a>(
         &'a self,
         validated: &ValidatedCluster,
         observed: &'a ObservedState,
         revision: &ObservedRevision,
         task: &Startup,
-    ) -> Option<&'a str> {
-        let digests = self.0.get(&task.name)?;
+    ) -> Known<'a> {
+        let Some(digests) = self.digests.get(&task.name) else {
+            return Known::Nothing;
+        };
+        let own_digest = digest(validated, observed, revision, task);
         let described =
             |pods: &ObservedRevision| described_revision(observed, &task.name, &pods.hash);
-        let has_same_inputs = |code: &&str| {
-            let is_of = |rollout| {
-                digests.get(*code) == Some(&digest(validated, observed, revision, rollout, task))
-            };
-            // With `latest`, a restart would repeat a command that has timed out. So its pods inherit that revision.
-            let is_inherited = described(revision) == Some(code)
-                || failures(observed, &task.name, code).any(|status| status.timed_out);
-            is_of(revision) || (is_inherited && observed.revisions.iter().any(is_of))
-        };
-        let finished = digests
-            .keys()
-            .map(String::as_str)
-            .filter(|code| is_finished(observed, &task.name, code));
+        let file = observed.agent_file.as_ref();
+        let finished = file.and_then(|file| file.operator_state.startups.get(&task.name));
         let newest_first = observed.revisions.iter().rev().filter_map(described);
-        let known = described(revision)
+        let same_tag: Vec<_> = described(revision)
             .into_iter()
-            .chain(finished)
+            .chain(finished.into_iter().flatten().rev().map(String::as_str))
             .chain(newest_first)
-            .find(has_same_inputs)?;
+            .filter(|code| digests.get(*code) == Some(&own_digest))
+            .collect();
+        let Some(&first) = same_tag.first() else {
+            return Known::Nothing;
+        };
+
+        // A pod that pulls another build outside a rollout starts no task: `startup_images` warns of it.
+        let entry = file.and_then(|file| file.revisions.get(&revision.hash));
+        let is_settled =
+            described(revision) == Some(first) && entry.is_some_and(|entry| !entry.awaits_image);
+        let builds = |code: &&str| self.of(&task.name, code);
+        let can_differ = !image_of(validated, observed, revision).contains('@')
+            && same_tag.iter().any(|code| builds(code).is_some());
+        let known = match build_of(validated, observed, revision) {
+            _ if is_settled || !can_differ => first,
+            None => return Known::SameTag(first),
+            Some(own) => {
+                let has_own = |code: &&str| builds(code).is_some_and(|all| all.contains(own));
+                match same_tag.iter().copied().find(has_own) {
+                    Some(code) => code,
+                    None => return Known::OnlyOtherBuilds { own },
+                }
+            }
+        };
 
         // An edit, such as a longer timeout of a route, may be the repair of a failure.
-        let starts_anew = is_edited(observed, task) && has_failed(observed, &task.name, known);
-        (!starts_anew).then_some(known)
+        if is_edited(observed, task) && has_failed(observed, &task.name, known) {
+            Known::Nothing
+        } else {
+            Known::SameBuild(known)
+        }
     }
+}
+
+/// Keeps the entries of the revisions that `file` describes or lists as finished.
+fn retain_known<T>(entries: &mut BTreeMap<String, BTreeMap<String, T>>, file: &AgentFile) {
+    entries.retain(|task, of_task| {
+        let finished = file.operator_state.startups.get(task).into_iter().flatten();
+        let described = file
+            .revisions
+            .values()
+            .filter_map(|revision| revision.startups.get(task));
+        let codes: Vec<_> = finished
+            .chain(described)
+            .map(|text| TaskRevision::parse(text).code)
+            .collect();
+        of_task.retain(|code, _| codes.contains(&code.as_str()));
+        !of_task.is_empty()
+    });
+}
+
+/// Returns the `imageID` of the app in the oldest pod of a revision that has one.
+fn build_of<'a>(
+    validated: &ValidatedCluster,
+    observed: &'a ObservedState,
+    revision: &ObservedRevision,
+) -> Option<&'a str> {
+    let (container, _) = app_container(validated, observed, revision)?;
+    observed
+        .pods
+        .iter()
+        .filter(|pod| pod.revision == revision.hash && !pod.terminating)
+        .filter_map(|pod| Some((pod.created, pod.image_digests.get(container)?.as_str())))
+        .min()
+        .map(|(_, build)| build)
 }
 
 /// Returns whether the current file has other settings for this task.
@@ -131,7 +224,7 @@ fn is_edited(observed: &ObservedState, task: &Startup) -> bool {
 
 /// Returns whether a revision has failed in a way after which another attempt is safe.
 fn has_failed(observed: &ObservedState, task: &str, code: &str) -> bool {
-    failures(observed, task, code).any(|status| !status.timed_out)
+    failures(observed, task, code).any(|status| !status.is_blocked)
         && !is_finished(observed, task, code)
 }
 
@@ -150,16 +243,14 @@ fn failures<'a>(
         .filter(move |status| TaskRevision::parse(&status.revision).code == code)
 }
 
-/// Returns the digest of what the pods of a revision run for a task. With `latest`, the `rollout` stands for the code.
+/// Returns the digest of what the pods of a revision run for a task.
 fn digest(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
-    rollout: &ObservedRevision,
     task: &Startup,
 ) -> String {
     let image = image_of(validated, observed, revision);
-    let rollout = if is_latest(image) { &rollout.hash } else { "" };
     let target = match &task.target {
         Target::Command(command) => {
             let commands = commands_of(observed, revision).unwrap_or_default();
@@ -167,10 +258,8 @@ fn digest(
         }
         other => json!(other),
     };
-    hex(
-        &[json!([image, rollout, target]).to_string().as_bytes()],
-        12,
-    )
+    // The empty text is part of the stored digests.
+    hex(&[json!([image, "", target]).to_string().as_bytes()], 12)
 }
 
 pub(super) fn image_of<'a>(

@@ -81,6 +81,22 @@ impl App {
         self.reconcile();
     }
 
+    /// Starts a pod of the newest revision with this build, and returns the revision of its task.
+    fn pull(&mut self, build: &str) -> String {
+        let newest = self.observed.revisions.last().unwrap();
+        self.observed.pods = vec![AgentPod {
+            revision: newest.hash.clone(),
+            image_digests: [(newest.containers[0].0.clone(), build.to_owned())].into(),
+            ..AgentPod::default()
+        }];
+        self.reconcile()
+    }
+
+    fn awaits_image(&self) -> bool {
+        let file = self.observed.agent_file.as_ref().unwrap();
+        file.revisions[&self.observed.revisions.last().unwrap().hash].awaits_image
+    }
+
     fn raise_timeout(&mut self) -> String {
         self.task["timeout"] = json!("30m");
         self.reconcile()
@@ -89,7 +105,8 @@ impl App {
     /// Removes what operators up to 0.5.0 did not write.
     fn downgrade_file(&mut self) {
         let file = self.observed.agent_file.as_mut().unwrap();
-        file.operator_state.startup_inputs.clear();
+        file.resource = None;
+        file.operator_state.startup_digests.clear();
         file.startups[0].has_default_retry = false;
     }
 }
@@ -106,7 +123,7 @@ fn an_undo_repeats_no_task_after_an_edit_of_its_settings_even_if_0_5_0_has_run_i
         app.downgrade_file();
         assert_eq!(app.raise_timeout(), second);
         assert_eq!(app.undo(), first);
-        assert_eq!(app.deploy(image, "knex") == first, image != "shop:latest");
+        assert_eq!(app.deploy(image, "knex"), first);
     }
 }
 
@@ -140,18 +157,89 @@ fn an_edit_of_the_settings_restarts_only_a_task_that_has_failed_in_a_known_way()
 }
 
 #[test]
-fn a_restart_with_latest_waits_for_a_person_only_after_a_timeout() {
-    for timed_out in [true, false] {
+fn a_rollout_runs_the_task_again_only_for_another_build_of_a_tag() {
+    for (image, follows_builds) in [
+        ("shop:staging", true),
+        ("shop", true),
+        ("shop@sha256:1", false),
+    ] {
         let mut app = App::with_command();
-        let before = app.deploy("shop:latest", "knex");
-        app.report("Failed", timed_out);
-        let restarted = app.deploy("shop:latest", "knex");
-        assert_eq!(restarted == before, timed_out);
-
-        app.observed.reports.clear();
-        assert_eq!(app.reconcile(), restarted, "the first pod is gone");
+        let first = app.deploy(image, "knex");
+        assert_eq!((app.pull("a"), app.awaits_image()), (first.clone(), false));
         app.report("Done", false);
-        assert_ne!(app.deploy("shop:latest", "knex"), restarted);
+
+        assert_eq!(app.deploy(image, "knex"), first);
+        assert_eq!(app.awaits_image(), follows_builds, "a pull may take long");
+        assert_eq!((app.pull("a"), app.awaits_image()), (first.clone(), false));
+
+        app.deploy(image, "knex");
+        let second = app.pull("b");
+        assert_eq!(second != first, follows_builds);
+        app.report("Done", false);
+        for (build, expected) in [("b", &second), ("a", &first)] {
+            app.deploy(image, "knex");
+            assert_eq!(app.pull(build), *expected);
+        }
+    }
+}
+
+#[test]
+fn a_build_does_not_share_the_open_task_of_another() {
+    let mut app = App::with_command();
+    app.deploy("shop:staging", "knex");
+    let first = app.pull("a");
+    app.observed.pods.clear();
+    app.deploy("shop:staging", "knex");
+    assert_ne!(app.pull("b"), first);
+}
+
+#[test]
+fn a_young_revision_without_a_build_stays_out_of_the_file_for_agents_of_0_6_0() {
+    let mut app = App::with_command();
+    app.deploy("shop:staging", "knex");
+    app.pull("a");
+    app.observed.revisions.push(ObservedRevision {
+        created: Some(app.observed.at),
+        ..revision("young", 2, "shop:staging")
+    });
+    for (seconds, is_described) in [(14, false), (1, true)] {
+        app.observed.at += jiff::SignedDuration::from_secs(seconds);
+        let validated = sound(&json!({"startups": [app.task]}));
+        let file = agent_file(&build(&validated, &app.observed, &settings()).unwrap());
+        assert_eq!(file.revisions.contains_key("young"), is_described);
+    }
+}
+
+#[test]
+fn the_upgrade_keeps_the_revision_of_latest() {
+    let mut app = App::with_command();
+    app.deploy("shop:latest", "knex");
+    let file = app.observed.agent_file.as_mut().unwrap();
+    file.resource = None;
+    let by_rollout = [("former".to_owned(), "digest with rollout".to_owned())];
+    file.operator_state.startup_inputs = [("migrate".to_owned(), by_rollout.into())].into();
+    let pods = file.revisions.get_mut("pods-1").unwrap();
+    pods.startups
+        .insert("migrate".to_owned(), "former".to_owned());
+    assert_eq!(app.pull("a"), "former");
+}
+
+#[test]
+fn a_resource_that_is_created_again_inherits_no_success() {
+    let mut app = App::with_command();
+    let first = app.deploy("shop:1", "knex");
+    app.report("Done", false);
+    let key = app.observed.agent_file.as_ref().unwrap().startups[0]
+        .block_key
+        .clone();
+
+    let mut validated = sound(&json!({"startups": [app.task]}));
+    validated.identity.uid = "another".to_owned();
+    for _ in 0..2 {
+        let file = agent_file(&build(&validated, &app.observed, &settings()).unwrap());
+        assert_ne!(file.revisions["pods-1"].startups["migrate"], first);
+        assert_ne!(file.startups[0].block_key, key);
+        app.observed.agent_file = Some(file);
     }
 }
 

@@ -19,6 +19,7 @@ mod call_recovery;
 mod cut_nodes;
 mod edit;
 mod events;
+mod late_ticks;
 mod nights;
 mod oracle;
 mod recovery;

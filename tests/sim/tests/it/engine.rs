@@ -81,6 +81,7 @@ const RUNNERS: &[Control<Rule>] = &[
 /// Rules that keep each tick of a rare and long job.
 const NIGHTS: &[Control<Rule>] = &[
     (Rule::StaysAccepted, 200, ALL, &[Invariant::StaysAccepted]),
+    (Rule::LatestNeedsIntactMasters, 200, ALL, &[InWindow]),
     (Rule::ListFailedTicks, 200, ALL, &[Invariant::Accounted]),
     (
         Rule::RepairOnlyFailed,

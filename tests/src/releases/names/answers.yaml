@@ -102,7 +102,7 @@
       name: running
       running: *past
       retry: text
-      runs: [{tick: *past, trigger: a, backfill: a, attempt: 1, start: *past, deadline: *past, pod: a}]
+      runs: [{tick: *past, trigger: a, backfill: a, attempt: 1, start: "2999-01-01T00:00:00Z", deadline: *past, pod: a}]
   removedRuns: [{schedule: a, result: *result}]
   startups: *startups
   awaits: [{pod: a, uid: a, since: *past}]

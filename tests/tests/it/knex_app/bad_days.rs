@@ -90,7 +90,7 @@ async fn a_timeout_waits_for_a_person(stage: &Testbed) {
             .iter()
             .filter(|agent| !agent.ready)
             .flat_map(|agent| &agent.startups)
-            .all(|task| task.timed_out);
+            .all(|task| task.is_blocked);
         let is_replaced = !log(stage).await.contains("migrating to 2");
         agents.len() == 2 && waits && is_replaced
     })

@@ -5,7 +5,7 @@ use cabloy_crds::failed_ticks::FailedTickRange;
 use cabloy_redlock::record::{Data, Record};
 
 use super::*;
-use crate::alerts::subjects::{Remedy, State};
+use crate::alerts::subjects::{Remedy, State, of_startups};
 use crate::runs::ClaimData;
 use crate::silent_runs::HeartbeatMonitor;
 use crate::startup::{RuntimeEnvironment, StartupPlan, TaskStep};
@@ -191,11 +191,12 @@ fn an_open_migration_raises_an_alert_only_if_it_is_silent_and_not_known_to_be_do
         let attempt = Attempt {
             number: 1,
             nonce: "n".to_owned(),
-            deadline: at(600),
+            deadline: at(86_400),
         };
         run.claim(
             attempt,
             ClaimData {
+                at: at(0),
                 sends_heartbeats: true,
                 ..ClaimData::default()
             },
@@ -212,6 +213,13 @@ fn an_open_migration_raises_an_alert_only_if_it_is_silent_and_not_known_to_be_do
         world.runs.insert(run.id.clone(), run);
         world.file.operator_state.startups = [("migrate".to_owned(), vec![done.to_owned()])].into();
         assert_eq!(world.items(45).len(), alerts, "{misses} {done}");
+        if misses == 2 {
+            let file = &world.file;
+            let [subject] = &of_startups(file, &world.runs, at(601))[..] else {
+                panic!()
+            };
+            assert_eq!(subject.firing.as_ref().unwrap().0.reason, "StartupSlow");
+        }
     }
 }
 

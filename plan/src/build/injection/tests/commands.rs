@@ -122,3 +122,26 @@ fn a_short_startup_probe_is_refused_with_the_number_that_works_unless_the_app_do
     let report = json!({"schedules": [{"name": "report", "every": "1h", "target": {"command": ["report"]}}]});
     world(1).reconcile(&generic(&report));
 }
+
+#[test]
+fn the_flags_of_a_config_map_stay_only_while_its_key_exists() {
+    let sources = json!([{"configMapRef": {"name": "other"}}, {"configMapRef": {"name": "env"}, "prefix": "NODE_"}]);
+    let mut world = World::with_app(&json!({"envFrom": sources}));
+    world
+        .observed
+        .env_keys
+        .insert("other".to_owned(), ["OPTIONS".to_owned()].into());
+    for (key, appended) in [
+        (Some("ENV"), ""),
+        (Some("OPTIONS"), " $(NODE_OPTIONS)"),
+        (None, " $(NODE_OPTIONS)"),
+        (Some("NODE_OPTIONS"), ""),
+    ] {
+        world.observed.env_keys.remove("env");
+        let keys = key.map(|key| ("env".to_owned(), [key.to_owned()].into()));
+        world.observed.env_keys.extend(keys);
+        world.reconcile(&generic(&migration("knex")));
+        let expected = format!("--require /etc/cabloy/boot/hold.cjs{appended}");
+        assert_eq!(world.app()["env"][2]["value"], expected, "{key:?}");
+    }
+}

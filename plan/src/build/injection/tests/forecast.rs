@@ -62,7 +62,7 @@ fn a_new_task_is_due_with_and_without_a_workload() {
 }
 
 #[test]
-fn a_finished_task_is_due_for_another_target_or_revision_or_a_restart_of_latest() {
+fn a_finished_task_is_due_for_another_target_or_revision() {
     let task = with_task(&json!({}));
     let again = Some(DueStartup::Again);
     for (image, edited, expected) in [
@@ -75,8 +75,7 @@ fn a_finished_task_is_due_for_another_target_or_revision_or_a_restart_of_latest(
             with_task(&json!({"target": {"command": ["fill"]}})),
             again,
         ),
-        ("shop:latest", task.clone(), None),
-        ("shop:latest", with_restart(task.clone()), again),
+        ("shop:latest", with_restart(task.clone()), None),
     ] {
         let world = World::deployed(image, &task).finish_tasks();
         assert_eq!(world.due(&edited), expected, "{image}: {edited}");

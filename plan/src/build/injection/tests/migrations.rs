@@ -242,10 +242,76 @@ fn a_second_container_of_the_app_and_recreate_get_notices_only_with_a_migration(
 
     spec["startups"] = json!([{"name": "migrate", "target": {"command": ["knex"]}}]);
     let not_gated = |name: &str| WorkloadNotice::ContainerNotGated(name.to_owned());
-    let expected = [
-        not_gated("worker"),
-        not_gated("mails"),
-        WorkloadNotice::RecreateStrategy,
-    ];
+    let expected = [not_gated("mails"), WorkloadNotice::RecreateStrategy];
     assert_eq!(world.reconcile(&sound(&spec)), expected);
+}
+
+fn with_worker(worker: &Value) -> (World, ValidatedCluster) {
+    let mut second = json!({"name": "worker", "image": "shop:1"});
+    merge(&mut second, worker);
+    let world = World::new(&json!({"containers": [second, {"name": "app", "image": "shop:1"}]}));
+    let validated = sound(&json!({
+        "workloads": [{"name": "web", "container": "app"}],
+        "startups": [{"name": "migrate", "target": {"command": ["knex"]}}],
+    }));
+    (world, validated)
+}
+
+#[test]
+fn a_second_container_of_the_app_only_waits() {
+    let liveness = json!({"tcpSocket": {"port": 4000}, "initialDelaySeconds": 20});
+    let (mut world, validated) = with_worker(&json!({"livenessProbe": liveness}));
+    let manifest = world.template().clone();
+    assert_eq!(world.reconcile(&validated), []);
+    let worker = &world.template()["spec"]["containers"][0];
+    let flags = json!([{"name": "NODE_OPTIONS", "value": "--require /etc/cabloy/wait/wait.cjs"}]);
+    assert_eq!(worker["env"], flags);
+    let path = worker["startupProbe"]["httpGet"]["path"].as_str().unwrap();
+    assert!(path.ends_with("?fullDelay=20"), "{path}");
+
+    let by_names = InjectedFields::by_names(world.template(), |_| true);
+    assert_eq!(
+        by_names.0["spec"]["containers"],
+        world.record().unwrap().0["spec"]["containers"]
+    );
+    world.withdraw();
+    assert_eq!(*world.template(), manifest);
+}
+
+#[test]
+fn a_second_container_with_flags_of_its_own_gets_a_notice() {
+    let (mut world, validated) =
+        with_worker(&json!({"env": [{"name": "NODE_OPTIONS", "value": "--x"}]}));
+    let expected = [WorkloadNotice::ContainerNotGated("worker".to_owned())];
+    assert_eq!(world.reconcile(&validated), expected);
+}
+
+#[test]
+fn the_fields_follow_the_containers_unless_0_6_0_has_stored_them() {
+    for is_former in [false, true] {
+        let (mut world, validated) = with_worker(&json!({"image": "nginx"}));
+        world.reconcile(&validated);
+        if is_former {
+            for map in world.observed.config_maps.values_mut() {
+                map.annotations_mut()
+                    .remove(cabloy_crds::object_names::CONTAINER_INPUTS);
+            }
+        }
+        for image in ["shop:1", "shop:2"] {
+            world.live.0["spec"]["template"]["spec"]["containers"][0]["image"] = json!(image);
+            world.reconcile(&validated);
+            assert_eq!(world.record().unwrap().holds("worker"), !is_former);
+        }
+
+        let containers = &mut world.live.0["spec"]["template"]["spec"]["containers"];
+        containers.as_array_mut().unwrap().remove(0);
+        world.reconcile(&validated);
+        assert_eq!(
+            world.template()["spec"]["containers"]
+                .as_array()
+                .unwrap()
+                .len(),
+            1
+        );
+    }
 }

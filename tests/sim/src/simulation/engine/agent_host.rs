@@ -412,8 +412,10 @@ impl Simulation {
         self.set_time(pod);
         let now = self.time_of(pod);
         let may_claim = self.pods[pod].may_claim(self.now);
+        let intact_since = self.pods[pod].election.core().intact_since(token);
         let host = &mut self.hosts[pod];
         let config = Config {
+            intact_since: intact_since.map(oracle::time),
             capabilities: Capabilities::ALL,
             member: host.member(pod, process),
             pod_created: host.created,

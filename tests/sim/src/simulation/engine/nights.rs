@@ -98,7 +98,8 @@ impl Simulation {
                 })
             })
         })?;
-        self.audit()
+        self.audit()?;
+        self.late_ticks_pass()
     }
 
     fn incident(&mut self) -> Result<(), Violation> {
@@ -192,7 +193,7 @@ impl Simulation {
     }
 
     /// Waits until a leader runs the schedules, and all agents know it.
-    fn await_work(&mut self) -> Result<(), Violation> {
+    pub(super) fn await_work(&mut self) -> Result<(), Violation> {
         self.live_until(|world| {
             let mut pods = world.pods.iter();
             world.reports().is_some()
@@ -211,7 +212,7 @@ impl Simulation {
     }
 
     /// Lets some seconds pass, with the periodic tasks of the agents.
-    fn live(&mut self, seconds: u64) -> Result<(), Violation> {
+    pub(super) fn live(&mut self, seconds: u64) -> Result<(), Violation> {
         let end = self.now + seconds * SECOND;
         while self.now < end {
             let round = self.now / nanos(INTERVAL);

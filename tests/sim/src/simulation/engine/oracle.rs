@@ -33,6 +33,8 @@ struct SetBack {
 
 #[derive(Debug, Default)]
 pub(crate) struct RunOracle {
+    /// Runs of schedules with `runs_latest` that have begun, also before a loss of data.
+    begun_ticks: BTreeSet<String>,
     runs: BTreeMap<String, Run>,
     /// Latest time that the median of the nodes' clocks has shown.
     high: i128,
@@ -617,7 +619,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Checks I5: no tick older than its window starts, unless it has waited for room since.
+    /// Checks I5: no tick older than its window starts, unless it has waited for room since, or it is the latest and
+    /// has never begun.
     fn begins_in_time(
         &mut self,
         schedule: &Schedule,
@@ -625,6 +628,9 @@ impl Simulation {
         start: &CallRequest,
     ) -> Result<(), Violation> {
         let waits = matches!(schedule.overlap, Overlap::BufferOne | Overlap::BufferAll);
+        if schedule.runs_latest && self.run_oracle.begun_ticks.insert(start.id.clone()) {
+            return Ok(());
+        }
         if waits || start.attempt.number > 1 || self.plan.clocks != Clocks::Kept {
             return Ok(());
         }

@@ -157,6 +157,7 @@ impl Releases {
             for program in self.programs() {
                 let tasks = file.startups.iter().map(|task| task.name.clone());
                 let revision = Revision {
+                    awaits_image: false,
                     outdated: release != self.current(),
                     port: None,
                     first_seen: None,

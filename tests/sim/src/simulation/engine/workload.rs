@@ -91,6 +91,7 @@ impl Workload {
         }
         let file = AgentFile {
             installation: None,
+            resource: None,
             unverified: Vec::new(),
             format: cabloy_crds::format::Format,
             cluster: "prod/shop".to_owned(),
@@ -175,6 +176,7 @@ pub(crate) fn revision(number: u64, startups: &[Startup]) -> Revision {
         .map(|task| (task.name.clone(), task_revision(number)))
         .collect();
     Revision {
+        awaits_image: false,
         outdated: false,
         port: None,
         position: None,
@@ -228,6 +230,9 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
             window_ms: rng.one_of(&[15_000, 3_600_000, 3_600_000]),
             policy,
         },
+        default_timeout_ms: None,
+        runs_latest: false,
+        requested_at: None,
         pause_on_failure: false,
         triggers: Vec::new(),
         backfills: Vec::new(),
@@ -269,6 +274,8 @@ pub(super) fn startups(ttl_ms: u64, rng: &mut Rng) -> Vec<Startup> {
 /// Returns a startup task that blocks the gate.
 pub(crate) fn startup(name: &str, ttl_ms: u64) -> Startup {
     Startup {
+        block_key: None,
+        default_timeout_ms: None,
         name: name.to_owned(),
         run: StartupRun::OncePerRevision,
         after: Vec::new(),

@@ -1,0 +1,72 @@
+//! Keeps Kubernetes trying to create a `ReplicaSet` that the chart's policy has refused.
+//!
+//! Kubernetes gives up after about 80 s, until the Deployment changes. The injection is such a change. But a wait also ends
+//! when its resource is paused, edited or deleted, so the operator changes an annotation for as long as it lasts.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cabloy_crds::{object_names::RETRIED_AT, resource::WorkloadKind};
+use cabloy_plan::{ClusterRef, WorkloadRef};
+use jiff::Timestamp;
+use kube::Client;
+use kube::api::{Patch, PatchParams};
+use parking_lot::Mutex;
+use serde_json::json;
+
+use super::dereference::{read_workload, workload_api};
+
+const INTERVAL: Duration = Duration::from_secs(30);
+
+/// The Deployments that are being followed, with their namespaces.
+#[derive(Clone, Debug, Default)]
+pub(super) struct WaitingDeploys(Arc<Mutex<BTreeSet<(String, WorkloadRef)>>>);
+
+impl WaitingDeploys {
+    /// Follows a workload that may wait, until it does not.
+    pub(super) fn follow(&self, client: &Client, identity: &ClusterRef, workload: &WorkloadRef) {
+        let key = (identity.namespace.clone(), workload.clone());
+        if workload.kind != WorkloadKind::Deployment || !self.0.lock().insert(key.clone()) {
+            return;
+        }
+        let (followed, client, identity) = (self.clone(), client.clone(), identity.clone());
+        tokio::spawn(async move {
+            let (_, workload) = &key;
+            loop {
+                tokio::time::sleep(INTERVAL).await;
+                match retry(&client, &identity, workload).await {
+                    Ok(true) => {}
+                    Ok(false) => break,
+                    Err(error) => {
+                        // The next reconciliation follows it again.
+                        tracing::warn!(%workload, %error, "a deploy that may wait cannot be retried");
+                        break;
+                    }
+                }
+            }
+            followed.0.lock().remove(&key);
+        });
+    }
+}
+
+/// Changes the annotation of a Deployment that waits, and removes that of any other. Returns whether it waits.
+async fn retry(
+    client: &Client,
+    identity: &ClusterRef,
+    workload: &WorkloadRef,
+) -> anyhow::Result<bool> {
+    let Some(live) = read_workload(client, identity, workload).await? else {
+        return Ok(false);
+    };
+    let waits = live.awaits_injection();
+    if waits || live.0["metadata"]["annotations"][RETRIED_AT].is_string() {
+        tracing::debug!(%workload, waits, "updates the annotation of a deploy that has waited");
+        let value = waits.then(Timestamp::now);
+        let patch = Patch::Merge(json!({ "metadata": { "annotations": { RETRIED_AT: value } } }));
+        workload_api(client, &identity.namespace, workload)
+            .patch_metadata(&workload.name, &PatchParams::default(), &patch)
+            .await?;
+    }
+    Ok(waits)
+}

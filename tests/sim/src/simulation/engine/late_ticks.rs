@@ -1,0 +1,101 @@
+//! A rare tick that no leader has seen in time. It must run after an outage, but never again after the masters have
+//! returned to a backup from before it.
+
+use cabloy_crds::agent_config::{AgentFile, CatchUp, Resource, Schedule};
+use cabloy_crds::enums::{CatchUpPolicy, Overlap};
+use cabloy_engine::schedule::RunKey;
+use jiff::{SignedDuration, Timestamp};
+
+use super::oracle::time;
+use super::workload::{self, Event};
+use crate::clock::MS;
+use crate::invariants::{Invariant, Violation, broken};
+use crate::profile::Fault;
+use crate::simulation::Simulation;
+
+const NAME: &str = "nightly";
+const PERIOD_SECONDS: u64 = 100;
+
+/// Time after a tick at which the outage ends or the backup is restored. It exceeds the window by more than two leases.
+const LATE_SECONDS: u64 = 40;
+
+impl Simulation {
+    pub(super) fn late_ticks_pass(&mut self) -> Result<(), Violation> {
+        self.books.are_kept = false;
+        let mut file = AgentFile::clone(&self.file);
+        file.resource = Some(Resource {
+            uid: "u".to_owned(),
+            since: time(self.now_by_median()),
+            has_predecessor: false,
+        });
+        file.schedules = vec![Schedule {
+            name: NAME.to_owned(),
+            every_ms: Some(PERIOD_SECONDS * 1_000),
+            jitter_ms: 0,
+            timeout_ms: 5_000,
+            overlap: Overlap::Skip,
+            catch_up: CatchUp {
+                window_ms: 15_000,
+                policy: CatchUpPolicy::All,
+            },
+            runs_latest: true,
+            ..workload::schedule(0, 10_000, &mut self.rng)
+        }];
+        self.publish(file);
+
+        for _ in 0..2 {
+            let tick = self.live_until_before_tick()?;
+            if self.rng.chance(500) {
+                self.pass_outage(tick)?;
+            } else {
+                self.pass_restore()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a tick that is a few seconds away, and that the leader knows.
+    fn live_until_before_tick(&mut self) -> Result<Timestamp, Violation> {
+        self.live(15)?;
+        self.await_work()?;
+        let now = time(self.now_by_median()).as_second().unsigned_abs();
+        let tick = (now + 15).next_multiple_of(PERIOD_SECONDS);
+        self.live(tick - now - 5)?;
+        Ok(Timestamp::UNIX_EPOCH + SignedDuration::from_secs(tick.cast_signed()))
+    }
+
+    fn pass_outage(&mut self, tick: Timestamp) -> Result<(), Violation> {
+        self.log_event(|| "Redis stalls beyond the window of a tick".into());
+        for node in &mut self.nodes {
+            node.stalled = self.now + (LATE_SECONDS + 5) * 1_000 * MS;
+        }
+        self.live(LATE_SECONDS + 45)?;
+
+        // The app may be unreachable, but the leader must have tried.
+        let is_missed = self.reports().into_iter().flatten().any(|report| {
+            let mut missed = report.missed_ticks.iter();
+            report.name == NAME && missed.any(|missed| missed.last == tick)
+        });
+        if is_missed {
+            let id = RunKey::Tick(tick).record_id(NAME);
+            return broken(Invariant::NoneLost, format!("{id} is missed"));
+        }
+        Ok(())
+    }
+
+    /// Lets a tick run, and returns some masters to the time before it. No agent keeps a copy of the ledger.
+    fn pass_restore(&mut self) -> Result<(), Violation> {
+        for node in &mut self.nodes {
+            node.snapshots = vec![node.model.state().clone()];
+        }
+        self.live(LATE_SECONDS + 5)?;
+        let restored = self.rng.between(1, self.nodes.len() as u64);
+        for node in (0..self.nodes.len()).take(usize::try_from(restored).unwrap_or(1)) {
+            self.restart(node, Fault::RestartOld);
+        }
+        for pod in 0..self.pods.len() {
+            self.inject_event(Event::PodCrash, pod)?;
+        }
+        self.live(40)
+    }
+}
