@@ -256,6 +256,14 @@ impl ActiveSchedule {
             let is_forgotten = !is_first_run
                 && claimed < state.created
                 && manual::is_not_requested(&run_key, &schedule, &state);
+            // This leader's file may be older than the request, which must not run again when it arrives.
+            if is_forgotten
+                && record.results.iter().any(|result| result.done)
+                && let Some(id) = run_key.trigger()
+                && !state.is_finished(&run_key)
+            {
+                state.handle(state::trigger_name(id), |_| true);
+            }
             if (state.is_finished(&run_key) || is_forgotten)
                 && rules.hold(Rule::FinishedStaysFinished)
             {

@@ -1,6 +1,6 @@
 // The real hold and runner in an app, with a stand-in for the agent.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
@@ -176,4 +176,20 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
     const [socket] = await once(errors, 'connection');
     assert.match((await socket.toArray()).join(''), /--permission/);
   });
+});
+
+test('a runner that loads the hold starts no runner', { skip: process.platform !== 'linux' && 'pods run on Linux' }, context => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'hold-'));
+  context.after(() => fs.rmSync(dir, { recursive: true }));
+  fs.writeFileSync(path.join(dir, 'commands.json'), JSON.stringify({ commands: {}, beforeBoot: [] }));
+  const script = `
+    const container = require('${RUNNER}/container.cjs');
+    container.mainAncestorOfSelf = () => process.pid;
+    require('child_process').spawn = () => process.exit(3);
+    if (process.env.IS_RUNNER) process.argv.push(container.LOCK);
+    require('${RUNNER}/hold.cjs');`;
+  for (const [IS_RUNNER, status] of [['', 3], ['yes', 0]]) {
+    const env = { ...process.env, CABLOY_STATE_DIR: dir, CABLOY_BOOT_DIR: dir, IS_RUNNER };
+    assert.equal(spawnSync(process.execPath, ['-e', script], { env }).status, status);
+  }
 });

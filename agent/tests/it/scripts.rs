@@ -315,8 +315,14 @@ fn state_belongs_to_one_incarnation_of_the_server() {
     };
     let granted = run(&grant(7));
     assert!(granted.accepted && granted.intact);
+    let node = &keys.wake.replace("wake", "node");
+    let noted = format!("1 {first} m");
+    let () = server.run(&["HSET", node, "intact_since", &noted]);
+    let year = Some(Duration::from_hours(365 * 24));
+    assert!(run(&Request::Read { token: 7 }).intact_for > year);
     server.restart();
     let refused = run(&grant(8));
+    assert_eq!(refused.intact_for, None);
     assert_eq!(
         (refused.accepted, refused.intact, refused.promised),
         (false, false, 7)
@@ -325,7 +331,8 @@ fn state_belongs_to_one_incarnation_of_the_server() {
     let again = run_id(&server);
     assert_ne!(first, again);
     assert!(memory(&again).iter().all(|request| run(request).accepted));
-    assert!(run(&grant(8)).accepted);
+    let granted = run(&grant(8));
+    assert!(granted.accepted && granted.intact_for.is_some() && granted.intact_for < year);
 }
 
 #[test]

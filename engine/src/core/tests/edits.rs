@@ -3,6 +3,7 @@
 use cabloy_crds::agent_status::Verdict;
 
 use super::*;
+use crate::runs::ClaimData;
 
 impl Term {
     fn removed_verdicts(&self) -> Vec<Verdict> {
@@ -210,5 +211,36 @@ fn schedules_run_from_the_opening_of_the_gate_until_the_end_of_the_term() {
         });
         assert_eq!(runs, expected);
         assert_eq!(term.core.schedules().count(), usize::from(expected[0]));
+    }
+}
+
+#[test]
+fn a_sweep_keeps_the_run_that_blocks_a_task_until_a_person_lifts_the_block() {
+    for (key, deleted) in [("same", vec![]), ("lifted", vec!["u/migrate/gone"])] {
+        let mut term = hourly(|file| {
+            let task = json!({
+                "name": "migrate", "run": "OncePerRevision", "gate": "Ready", "timeoutMs": 1, "blockKey": key,
+                "retry": file.schedules[0].retry, "hasDefaultRetry": true, "target": file.schedules[0].target,
+            });
+            file.startups = vec![serde_json::from_value(task).unwrap()];
+            file.revisions.entry("other".to_owned()).or_default();
+        });
+        let claim = ClaimData {
+            block_key: Some("same".to_owned()),
+            ..ClaimData::default()
+        };
+        let record = Record {
+            id: "u/migrate/gone".to_owned(),
+            attempt: 1,
+            token: 1,
+            seq: 1,
+            nonce: "n".to_owned(),
+            data: json!(claim).into(),
+            results: Vec::new(),
+        };
+        term.records.insert(record.id.clone(), Arc::new(record));
+        term.pass(31_000);
+        term.pass(61_000);
+        assert_eq!(term.deleted(), deleted);
     }
 }

@@ -86,3 +86,30 @@ fn at_most_a_hundred_triggers_run_at_once() {
     end(&mut active, 700, OutcomeKind::Done);
     assert_eq!(claims(&mut active, 700), ["200"]);
 }
+
+#[test]
+fn a_finished_trigger_stays_finished_for_a_leader_without_its_request_and_without_a_state() {
+    let run_key = RunKey::Trigger("once".to_owned());
+    let record = Record {
+        id: run_key.record_id("a"),
+        attempt: 1,
+        token: 1,
+        seq: 1,
+        nonce: "n".to_owned(),
+        data: Data::new(&ClaimData::default()),
+        results: vec![RunResult {
+            nonce: "n".to_owned(),
+            done: true,
+            data: Data::new(&outcome(1, OutcomeKind::Done)),
+        }],
+    };
+    let records = [(run_key, record)].into();
+    let (mut active, _) = ActiveSchedule::new(every(60_000), None, records, at(2)).unwrap();
+    let mut requested = every(60_000);
+    requested.triggers.push(Trigger {
+        id: "once".to_owned(),
+        accepted_at: None,
+    });
+    active.update(requested, at(3)).unwrap();
+    assert_eq!(claims(&mut active, 3), [""; 0]);
+}
