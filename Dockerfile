@@ -1,7 +1,7 @@
 # Targets: agent, operator, cli. Each image contains only a static program, and the notices of its licences
 # in /licenses. It runs with a read-only root file system and any user ID.
 
-FROM docker.io/library/rust:1.95-bookworm AS build
+FROM docker.io/library/rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 # .dockerignore excludes the code of these crates. Cargo needs at least an empty file.

@@ -32,7 +32,7 @@ test-unit:
 test-integration:
 	CI=true tests/run.sh --test '*'
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
-	node --test --test-reporter=spec $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs))
+	node --test --test-reporter=spec --test-timeout=180000 $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs))
 
 # Nothing is drawn, so that a failure has to do with the change. Tests have timeouts, so the parts run one after another.
 # WITHOUT='e2e-simulator e2e-operations' leaves some out. CONTRIBUTING.md says which change calls for which part.
@@ -169,7 +169,7 @@ endef
 # What `make test` needs.
 build-test:
 	@for tool in cargo node npm; do \
-		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.95 and Node.js 20, or later ones"; exit 1; }; \
+		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.100 and Node.js 26, or later ones"; exit 1; }; \
 	done
 	$(call build-suite,test,$(WITHOUT_TOOLS))
 
@@ -317,6 +317,6 @@ release: setup ## Records the samples and public names of a release in tests/rel
 # On other systems, tests say what they need.
 setup: ## Installs missing packages on Debian, as root.
 	@for tool in cargo go node npm; do \
-		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.95, Go 1.26 and Node.js 20, or later ones"; exit 1; }; \
+		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.100, Go 1.27 and Node.js 26, or later ones"; exit 1; }; \
 	done
 	@if [ "$$(id -u)" = 0 ] && [ -e /etc/debian_version ]; then tests/setup-debian.sh; fi

@@ -126,4 +126,4 @@ class BlockingRead {
   }
 }
 
-module.exports = { BlockingRead };
+exports.BlockingRead = BlockingRead;

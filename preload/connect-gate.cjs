@@ -71,4 +71,4 @@ class ConnectGate {
   }
 }
 
-module.exports = { ConnectGate };
+exports.ConnectGate = ConnectGate;

@@ -136,4 +136,7 @@ function duplicate(client, options, onError) {
   return connection;
 }
 
-module.exports = { LeaderFile, duplicate, namesServer, quietly };
+exports.LeaderFile = LeaderFile;
+exports.duplicate = duplicate;
+exports.namesServer = namesServer;
+exports.quietly = quietly;

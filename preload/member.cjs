@@ -270,4 +270,6 @@ async function reportBypass(switchover, client) {
   await reportOnce(switchover, client, 'bypass', { maxRetriesPerRequest: null });
 }
 
-module.exports = { Member, reportBypass, reportPrefixes };
+exports.Member = Member;
+exports.reportBypass = reportBypass;
+exports.reportPrefixes = reportPrefixes;

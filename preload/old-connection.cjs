@@ -137,4 +137,4 @@ class OldConnection {
   }
 }
 
-module.exports = { OldConnection };
+exports.OldConnection = OldConnection;

@@ -233,4 +233,5 @@ class ScheduleStore {
   }
 }
 
-module.exports = { isRefused, ScheduleStore };
+exports.isRefused = isRefused;
+exports.ScheduleStore = ScheduleStore;

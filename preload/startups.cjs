@@ -263,4 +263,4 @@ class Startups {
   }
 }
 
-module.exports = { Startups };
+exports.Startups = Startups;

@@ -293,4 +293,6 @@ function vonaMarks({ borrowing }) {
   return { redis: { base: { cabloyClient: 'default' }, clients } };
 }
 
-module.exports = { Switchover, borrowingHook, vonaMarks };
+exports.Switchover = Switchover;
+exports.borrowingHook = borrowingHook;
+exports.vonaMarks = vonaMarks;

@@ -533,4 +533,6 @@ class Twin {
   }
 }
 
-module.exports = { Twin, ownCommands, sendDirectly };
+exports.Twin = Twin;
+exports.ownCommands = ownCommands;
+exports.sendDirectly = sendDirectly;

@@ -4,7 +4,7 @@
 
 const { attempt, giveUp, log, onWorkerClass, patch, reportMissing } = require('./hooks.cjs');
 
-/** @typedef {import('./drain.cjs').Drain} Drain */
+/** @typedef {InstanceType<typeof import('./drain.cjs').Drain>} Drain */
 /** @typedef {import('./startups.cjs').Startups} Startups */
 
 /**

@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Containers of a node cannot lie in the overlay file system of this one, so /tmp is a volume.
       options: --privileged --init --cgroupns=host --volume /tmp
     env:
@@ -27,12 +27,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          # Vona's builder needs the newer version, and pnpm.
-          node-version: ${{ inputs.target == 'nightly-newest-vona' && 24 || 20 }}
+          node-version: 26
+      # Vona's builder needs it.
       - run: npm install --global pnpm@11
         if: inputs.target == 'nightly-newest-vona'
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", cache-dependency-path: tests/kube/go.sum}
+        with: {go-version: "1.27", cache-dependency-path: tests/kube/go.sum}
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: git config --global safe.directory '*'

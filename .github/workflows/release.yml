@@ -28,7 +28,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - uses: actions/setup-node@v5
-        with: {node-version: 20}
+        with: {node-version: 26}
       - uses: azure/setup-helm@v4
         if: contains(matrix.parts, 'chart')
       # Linux builds in Docker. No build uses a cache, so that a release depends only on its sources.
@@ -63,7 +63,7 @@ jobs:
         with: {path: target/dist, merge-multiple: true}
       - uses: sigstore/cosign-installer@v4.0.0
       - uses: actions/setup-node@v5
-        with: {node-version: 20}
+        with: {node-version: 26}
       - uses: azure/setup-helm@v4
       - run: sudo apt-get update && sudo apt-get install --yes buildah
       # Buildah, Helm and Cosign read this login too.

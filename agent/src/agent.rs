@@ -90,7 +90,6 @@ impl Agent {
     ///
     /// # Errors
     /// Returns an error if a task of the agent ends before `stop`.
-    #[must_use]
     pub fn run(self, stop: CancellationToken) -> BoxFuture<'static, Result<(), TaskEnded>> {
         // Without the box, each program that awaits this would compile all tasks again.
         Box::pin(self.run_tasks(stop))

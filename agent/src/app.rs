@@ -333,8 +333,7 @@ impl AppClient {
             let body = target
                 .body
                 .as_ref()
-                .map(|body| body.as_str().to_owned())
-                .unwrap_or_default();
+                .map_or_default(|body| body.as_str().to_owned());
             let signature = signing
                 .borrow()
                 .headers(&id, Timestamp::now(), body.as_bytes());

@@ -77,8 +77,7 @@ impl Server {
         let text = |secret: &Option<SecretString>| {
             secret
                 .as_ref()
-                .map(|secret| secret.expose_secret().as_bytes())
-                .unwrap_or_default()
+                .map_or_default(|secret| secret.expose_secret().as_bytes())
                 .to_vec()
         };
         let tls = self.tls.as_ref().map(Tls::digest);

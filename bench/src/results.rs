@@ -62,8 +62,7 @@ impl Headline {
         };
         let other = self
             .other
-            .map(|program| format!("{program}: {}", figure(program)))
-            .unwrap_or_default();
+            .map_or_default(|program| format!("{program}: {}", figure(program)));
         Some(format!(
             "| [{}]({link}) | {} | {other} |\n",
             self.text,

@@ -35,8 +35,7 @@ pub fn add(command: Command) -> Command {
             let about = command
                 .find_subcommand(name)
                 .and_then(Command::get_about)
-                .map(ToString::to_string)
-                .unwrap_or_default();
+                .map_or_default(ToString::to_string);
             _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
         }
     }

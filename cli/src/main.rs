@@ -110,8 +110,6 @@ fn with_suggestion(mut error: clap::Error) -> clap::Error {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    // No other provider is installed, because this is the first line.
-    _ = rustls::crypto::ring::default_provider().install_default();
     commands::completion::answer_shell(command_line);
     let arguments = command_line()
         .bin_name(command_name())

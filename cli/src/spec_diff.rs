@@ -121,6 +121,8 @@ fn describe_change(before: &str, after: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::*;
@@ -139,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_changed_field_is_shown_with_both_values() {
-        assert!(edited(|_| ()).is_empty());
+        assert_matches!(edited(|_| ())[..], []);
         let fields = edited(|spec| {
             spec["app"]["port"] = 7102.into();
             spec["redis"]["host"] = "redis-new".into();

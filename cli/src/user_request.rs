@@ -354,9 +354,7 @@ fn suspensions(
 /// Checks a request as the operator does, before it is sent.
 fn check(cluster: &CabloyCluster, edit: &Edit, now: Timestamp) -> Result<(), Failure> {
     let refusals = |cluster: &CabloyCluster| {
-        validated(cluster, now)
-            .map(|validated| validated.requests.refusals)
-            .unwrap_or_default()
+        validated(cluster, now).map_or_default(|validated| validated.requests.refusals)
     };
     let known = refusals(cluster);
     let mut edited = cluster.clone();

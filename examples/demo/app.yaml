@@ -34,7 +34,7 @@ spec:
     spec:
       containers:
         - name: app
-          image: node:20-slim
+          image: node:26-slim
           command: [node, /code/server.js]
           env: [{name: REDIS_CONFIG, value: /etc/cabloy/boot/default.json}]
           ports: [{containerPort: 7002}]

@@ -63,7 +63,7 @@ use_kubeconfig() {
 }
 
 # The pods of the app tickets get their code from a ConfigMap, so it becomes one file with ioredis.
-command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later" >&2; exit 1; }
+command -v npm >/dev/null || { echo "npm is missing: install Node.js 26 or later" >&2; exit 1; }
 run npm ci --prefix examples/demo/switchover --ignore-scripts --no-audit --no-fund
 run npm run --prefix examples/demo/switchover --silent bundle
 

@@ -19,8 +19,7 @@ pub(crate) fn client(
             let body = body
                 .collect()
                 .await
-                .map(http_body_util::Collected::to_bytes)
-                .unwrap_or_default();
+                .map_or_default(http_body_util::Collected::to_bytes);
             let body = serde_json::from_slice(&body).unwrap_or_default();
             let (code, body) = respond(&parts.method, parts.uri.path(), body);
             let response = Response::builder()

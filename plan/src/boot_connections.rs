@@ -59,9 +59,7 @@ fn file<T: DeserializeOwned>(boot: &ConfigMap, name: &str) -> Option<T> {
 }
 
 pub(crate) fn connections(boot: &ConfigMap) -> Vec<RoleConnection> {
-    let paths = InjectedFields::read(boot)
-        .map(|fields| named_paths(&fields.0))
-        .unwrap_or_default();
+    let paths = InjectedFields::read(boot).map_or_default(|fields| named_paths(&fields.0));
     let mut connections = Vec::new();
     for role in boot_file(boot).into_iter().flat_map(|listed| listed.roles) {
         let servers: Option<RoleFile> = file(boot, &format!("{role}.json"));

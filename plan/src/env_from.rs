@@ -14,9 +14,6 @@ use crate::{
 
 const NODE_OPTIONS: &str = "NODE_OPTIONS";
 
-/// Kubelet replaces this with the value that `envFrom` has set.
-pub(crate) const REFERENCE: &str = "$(NODE_OPTIONS)";
-
 /// Returns each `ConfigMap` in a container's `envFrom`, with the key that would become `NODE_OPTIONS`.
 fn sources(container: &Value) -> impl Iterator<Item = (&str, &'static str)> {
     items_of(&container["envFrom"]).filter_map(|source| {

@@ -15,9 +15,12 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use crate::{
-    env_from, former,
+    former,
     workload::{LiveWorkload, has_name},
 };
+
+/// Kubelet replaces this with the value that `envFrom` has set.
+pub(crate) const ENV_FROM_FLAGS: &str = "$(NODE_OPTIONS)";
 
 /// Fields that the operator adds to a pod template.
 #[derive(Clone, Debug, PartialEq)]
@@ -133,7 +136,7 @@ impl InjectedFields {
             .flat_map(|ours| items(ours, "env"));
         variables.any(|variable| {
             let flags = variable["value"].as_str().unwrap_or_default();
-            has_name(variable, "NODE_OPTIONS") && flags.ends_with(env_from::REFERENCE)
+            has_name(variable, "NODE_OPTIONS") && flags.ends_with(ENV_FROM_FLAGS)
         })
     }
 

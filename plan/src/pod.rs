@@ -143,7 +143,7 @@ impl AgentPod {
                 .annotations()
                 .get(RESTARTED_AT)
                 .and_then(|time| time.parse().ok()),
-            created: pod.creation_timestamp().map(|at| at.0).unwrap_or_default(),
+            created: pod.creation_timestamp().map_or_default(|at| at.0),
             revision: revision(pod).to_owned(),
             image_digests: containers
                 .clone()

@@ -18,7 +18,7 @@ pub fn revision(pod: &Pod) -> &str {
     let hash = REVISION_LABELS
         .iter()
         .find_map(|label| pod.labels().get(*label));
-    hash.map(String::as_str).unwrap_or_default()
+    hash.map_or_default(String::as_str)
 }
 
 /// Returns the container of the app: the first one that has the boot files.

@@ -232,9 +232,7 @@ impl<'a> Edit<'a> {
 
     /// Returns the wanted connections that are not applied, and with which no pod has been ready.
     fn changed_connections(&self, applied: Option<&ValidatedCluster>) -> Vec<RoleConnection> {
-        let applied = applied
-            .map(ValidatedCluster::connections)
-            .unwrap_or_default();
+        let applied = applied.map_or_default(ValidatedCluster::connections);
         let mut changed = self.wanted.connections();
         changed.retain(|connection| {
             !applied.contains(connection) && !self.working.contains(connection)

@@ -124,4 +124,5 @@ class Command {
   }
 }
 
-module.exports = { Command, GRACE_MS };
+exports.Command = Command;
+exports.GRACE_MS = GRACE_MS;

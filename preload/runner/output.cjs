@@ -159,4 +159,5 @@ class Output {
   }
 }
 
-module.exports = { Output, lastLines };
+exports.Output = Output;
+exports.lastLines = lastLines;

@@ -87,7 +87,7 @@ function environmentOf(call) {
   // A tool may hide the marker from its children. Then the hold would make a migration wait for itself.
   if (CABLOY_NODE_OPTIONS) env.NODE_OPTIONS = CABLOY_NODE_OPTIONS.replace(/--require \S+\/hold\.cjs/, '').trim();
   for (const [field, value] of Object.entries(call)) {
-    const variable = VARIABLES[/** @type {keyof VARIABLES} */ (field)];
+    const variable = VARIABLES[/** @type {keyof typeof VARIABLES} */ (field)];
     if (typeof variable === 'string') env[variable] = String(value);
   }
   return env;

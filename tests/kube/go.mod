@@ -1,6 +1,6 @@
 module cabloy.io/tests/kube
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/coredns/coredns v1.12.2

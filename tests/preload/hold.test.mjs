@@ -171,8 +171,8 @@ describe('the hold', { concurrency: 3, skip: process.platform !== 'linux' && 'po
   });
 
   test('tells the agent why the runner cannot start', async context => {
-    const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
-    const { errors } = start(context, [COMMAND], '', [flag, '--allow-fs-read=*']);
+    // Each app that serves needs the network, and the report needs the same permission.
+    const { errors } = start(context, [COMMAND], '', ['--permission', '--allow-fs-read=*', '--allow-net']);
     const [socket] = await once(errors, 'connection');
     assert.match((await socket.toArray()).join(''), /--permission/);
   });

@@ -174,23 +174,23 @@ pub fn redis() -> Result<PathBuf> {
     Ok(dir.join("redis-7.tar"))
 }
 
-/// Returns the tar file of `docker.io/library/node:20-slim`: the public image, or a replacement with this machine's
+/// Returns the tar file of `docker.io/library/node:26-slim`: the public image, or a replacement with this machine's
 /// Node.js and without npm.
 ///
 /// # Errors
-/// Fails if the image can neither be pulled nor built, for example because this machine has no Node.js 20.
+/// Fails if the image can neither be pulled nor built, for example because this machine has no Node.js 26.
 pub fn node() -> Result<PathBuf> {
     let node = program("node")?;
     let mut key = Key::of("node 2");
     key.file_identity(&node)?;
     let store = Store::open()?;
     let dir = store.kept("node", &key, |store, dir| {
-        let name = "docker.io/library/node:20-slim";
+        let name = "docker.io/library/node:26-slim";
         if !store.pull(name) {
             let version = output(Command::new(&node).arg("--version"))?;
             ensure!(
-                version.starts_with("v20."),
-                "node:20-slim is wanted, this machine has {version}"
+                version.starts_with("v26."),
+                "node:26-slim is wanted, this machine has {version}"
             );
             store.make(
                 name,
@@ -212,9 +212,9 @@ pub fn node() -> Result<PathBuf> {
                 },
             )?;
         }
-        store.save(name, &dir.join("node-20.tar"))
+        store.save(name, &dir.join("node-26.tar"))
     })?;
-    Ok(dir.join("node-20.tar"))
+    Ok(dir.join("node-26.tar"))
 }
 
 /// Hash of the inputs of a cached folder.
@@ -430,14 +430,19 @@ fn copy_program(root: &Path, from: &Path, to: &str) -> Result<()> {
     let to = root.join(to);
     fs::create_dir_all(to.with_file_name(""))?;
     fs::copy(from, to).with_context(|| format!("cannot copy {}", from.display()))?;
-    let loaded = output(Command::new("ldd").arg(from))?;
-    let libraries = loaded
-        .split_whitespace()
-        .filter(|word| word.starts_with('/'));
-    run(Command::new("cp")
-        .args(["-L", "--parents", "-t"])
-        .arg(root)
-        .args(libraries))
+    let libraries = output(Command::new("ldd").arg(from))?;
+    for line in libraries.lines() {
+        let (file, target) = match line.split_whitespace().collect::<Vec<_>>()[..] {
+            // An image has no `ld.so.cache`, so its loader only searches the standard folders.
+            [name, "=>", file, _] if !name.starts_with('/') => (file, format!("usr/lib/{name}")),
+            [loader, ..] if loader.starts_with('/') => (loader, loader[1..].to_owned()),
+            _ => continue,
+        };
+        let target = root.join(target);
+        fs::create_dir_all(target.with_file_name(""))?;
+        fs::copy(file, target).with_context(|| format!("cannot copy {file}"))?;
+    }
+    Ok(())
 }
 
 /// Creates a folder that any user may write to.

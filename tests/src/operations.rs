@@ -155,7 +155,7 @@ pub async fn run(cluster: &'static Cluster, config: &Config) -> anyhow::Result<b
     let stage = Testbed::new(cluster, "operations", &[]).await;
     let image = &match config.app {
         Some(app) => app.prepare(&stage).await?,
-        None => "docker.io/library/node:20-slim".to_owned(),
+        None => "docker.io/library/node:26-slim".to_owned(),
     };
     for version in 1..=operation::VERSIONS {
         let name = format!("docker.io/library/shop:{version}");

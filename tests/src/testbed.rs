@@ -58,7 +58,7 @@ pub async fn install(cluster: &Cluster) {
         for version in VERSIONS {
             cluster
                 .tag_image(
-                    "docker.io/library/node:20-slim",
+                    "docker.io/library/node:26-slim",
                     &format!("docker.io/library/shop:{version}"),
                 )
                 .await;

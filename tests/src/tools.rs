@@ -201,7 +201,7 @@ fn fetch(name: &str, packages: &[&str]) -> Result<PathBuf> {
         }
         ensure!(
             in_path("go").is_some(),
-            "{name} cannot be downloaded: install Go 1.26, with which the tests compile it"
+            "{name} cannot be downloaded: install Go 1.27, with which the tests compile it"
         );
     }
     ensure!(

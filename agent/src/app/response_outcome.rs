@@ -325,9 +325,12 @@ mod tests {
     use super::*;
 
     fn response(status: u16, headers: &[(&'static str, &str)], body: &Value) -> Response {
-        let headers = headers
-            .iter()
-            .map(|(name, value)| (HeaderName::from_static(name), value.parse().unwrap()));
+        let headers = headers.iter().map(|(name, value)| {
+            (
+                HeaderName::from_static(name),
+                value.as_bytes().try_into().unwrap(),
+            )
+        });
         let mut read = Body::default();
         read.push(body.to_string().as_bytes());
         Response {

@@ -73,7 +73,7 @@ impl BullMqVersion {
         match self {
             Self::V2 => key_in_job,
             Self::V5 => {
-                let text = |field: &str| repeat.get(field).map(text_of).unwrap_or_default();
+                let text = |field: &str| repeat.get(field).map_or_default(text_of);
                 let times = if repeat.contains_key("pattern") {
                     text("pattern")
                 } else {

@@ -253,7 +253,7 @@ fn encode(keys: &Keys, request: &Request) -> RedisResult<(&'static Script, Cmd)>
                 .arg(owner.to_string())
                 .arg(format!("{agent}:"))
                 .arg(millis(*ttl));
-            call.arg(former.as_ref().map(Owner::to_string).unwrap_or_default());
+            call.arg(former.as_ref().map_or_default(Owner::to_string));
         }
         Request::Renew { token, owner, ttl } => {
             script = &RENEW;
@@ -432,7 +432,9 @@ fn parse(answer: Value) -> RedisResult<(Reply, Value)> {
 fn records(body: Value) -> RedisResult<Vec<Record>> {
     let fields = Vec::<String>::from_redis_value(body)?;
     fields
-        .chunks_exact(2)
+        .as_chunks::<2>()
+        .0
+        .iter()
         .filter(|field| field[0] != SEED_FIELD)
         .map(|field| decode(&field[0], &field[1]))
         .collect()

@@ -117,6 +117,8 @@ impl Lookup {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test]
@@ -138,6 +140,6 @@ mod tests {
         let mut lookup = Lookup::default();
         lookup.finish(address());
         lookup.finish(fails("Name or service not known")());
-        assert!(lookup.addresses.is_empty());
+        assert_matches!(lookup.addresses[..], []);
     }
 }

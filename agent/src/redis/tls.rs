@@ -103,6 +103,10 @@ impl Tls {
                 .add(authority.clone())
                 .map_err(|error| invalid("ca")(&error))?;
         }
+        #[expect(
+            deprecated,
+            reason = "aws-lc-rs would enlarge the image, and lengthen each first build"
+        )]
         let provider = Arc::new(ring::default_provider());
         let standard = WebPkiServerVerifier::builder_with_provider(roots.into(), provider.clone())
             .build()
@@ -133,8 +137,7 @@ impl Tls {
         let server_name = servername.clone().map(ServerName::try_from).transpose();
         let secret = |part: &Option<SecretString>| {
             part.as_ref()
-                .map(|pem| pem.expose_secret().as_bytes())
-                .unwrap_or_default()
+                .map_or_default(|pem| pem.expose_secret().as_bytes())
                 .to_vec()
         };
         let parts = [secret(ca), secret(cert), secret(key)];

@@ -87,8 +87,7 @@ impl Overview {
         let status = self
             .pod
             .elector()
-            .map(|elector| elector.status())
-            .unwrap_or_default();
+            .map_or_default(|elector| elector.status());
         let lease = status.lease_remaining.unwrap_or_default();
         let help = "Whether this agent leads";
         scrape.add_gauge("leader", help, i64::from(status.leading));

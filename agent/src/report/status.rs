@@ -179,9 +179,8 @@ impl Overview {
             Some(Owner::Other(_)) | None => (None, None),
         };
         let loaded = self.pod.loaded();
-        let without_secrets = loaded
-            .map(|loaded| loaded.masters_without_secrets.clone())
-            .unwrap_or_default();
+        let without_secrets =
+            loaded.map_or_default(|loaded| loaded.masters_without_secrets.clone());
         let describe = |node: &NodeStatus| master_status(node, &without_secrets);
         ElectionStatus {
             is_candidate: self.runs.candidacy().is_candidate(),
@@ -222,8 +221,7 @@ fn config_status(config: &ConfigState) -> ConfigStatus {
         roles: config
             .loaded
             .as_ref()
-            .map(|loaded| loaded.roles.clone())
-            .unwrap_or_default(),
+            .map_or_default(|loaded| loaded.roles.clone()),
         error: config
             .problems
             .first()

@@ -1,6 +1,8 @@
 //! Tests of masters that lose their data, on real Redis servers. A majority with state continues. Without it, the
 //! election starts again. No fencing token is used twice.
 
+use std::assert_matches;
+
 use crate::election_harness::{
     Agent, LOCK, LONG, SOON, Terms, commands_run, holds_lock, leader, leader_on_all, listen,
     masters, servers, start, start_with,
@@ -247,7 +249,7 @@ async fn a_total_loss_is_reported_and_tokens_keep_rising() {
             .any(|agent| agent.status().state_lost.is_some()),
         "runs are at-least-once, and that is said"
     );
-    assert!(next.records().is_empty());
+    assert_matches!(next.records()[..], []);
 
     // New agents without any knowledge continue with higher tokens.
     for agent in agents {

@@ -53,6 +53,7 @@ impl OnCall {
         let identity = authority.server(&["localhost"]).unwrap();
         let chain = vec![CertificateDer::from_pem_slice(identity.cert.as_bytes()).unwrap()];
         let key = PrivateKeyDer::from_pem_slice(identity.key.as_bytes()).unwrap();
+        #[expect(deprecated, reason = "the agent has no other provider")]
         let config =
             ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
                 .with_safe_default_protocol_versions()

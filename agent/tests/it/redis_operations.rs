@@ -487,7 +487,7 @@ async fn each_reason_to_refuse_an_agent_has_its_own_message() {
             let what = format!("{version}: {expected}");
             wait::until(&what, SOON, async || {
                 let error = agent.status().nodes[0].error.clone();
-                let text = error.map(|error| error.to_string()).unwrap_or_default();
+                let text = error.map_or_default(|error| error.to_string());
                 if text.contains(expected) {
                     Ok(())
                 } else {

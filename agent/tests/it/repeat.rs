@@ -550,7 +550,7 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
     assert_eq!(writes(), 7);
 
     let mut next = VONA.store(8);
-    assert!(next.load(&mut connection).await.unwrap().0 == state);
+    assert_eq!(next.load(&mut connection).await.unwrap().0, state);
     assert_eq!(next.save(&mut connection, &state, &log).await, Ok(None));
     assert_eq!(writes(), 7);
 
@@ -561,9 +561,9 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
         VONA.store(7).save(&mut connection, &before, &log).await,
         Ok(Some(8))
     );
-    assert!(next.load(&mut connection).await.unwrap().0 == state);
+    assert_eq!(next.load(&mut connection).await.unwrap().0, state);
     let text: String = server.run(&["HGET", "bull_shop:queue:cabloy-agent:guard", "queue 0"]);
-    assert!(serde_json::from_str::<Value>(&text).unwrap() == queue);
+    assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), queue);
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Tests of schedules: responses of the app, overlapping ticks, manual runs and pauses.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, Verdict};
@@ -435,7 +436,7 @@ async fn a_backfill_runs_tick_by_tick_even_after_a_failover() {
             .is_some_and(|schedule| (schedule.done, schedule.failed) == (2, 1))
     };
     let status = next.until("all are over", over).await;
-    assert!(status.schedules[0].runs.is_empty());
+    assert_matches!(status.schedules[0].runs[..], []);
     let calls = stage.calls();
     let keys: Vec<_> = calls.iter().map(|call| call.key.as_str()).collect();
     assert_eq!(
@@ -550,8 +551,7 @@ async fn a_newer_tick_replaces_the_run_of_another_agent() {
         let results = status
             .schedules
             .first()
-            .map(|schedule| schedule.results.clone())
-            .unwrap_or_default();
+            .map_or_default(|schedule| schedule.results.clone());
         results
             .iter()
             .any(|result| result.tick == old.tick() && result.reason == "Cancelled")

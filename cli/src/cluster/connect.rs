@@ -50,8 +50,7 @@ impl ClusterArgs {
     pub fn kubectl_options(&self) -> String {
         self.namespace
             .as_ref()
-            .map(|name| format!(" --namespace {}", terminal::quoted(name)))
-            .unwrap_or_default()
+            .map_or_default(|name| format!(" --namespace {}", terminal::quoted(name)))
             + &self.connection_options()
     }
 
@@ -77,8 +76,7 @@ impl ClusterArgs {
         let app = self
             .app
             .as_ref()
-            .map(|app| format!(" --app {}", terminal::quoted(app)))
-            .unwrap_or_default();
+            .map_or_default(|app| format!(" --app {}", terminal::quoted(app)));
         format!("{} {name}{}{app}", command_name(), self.kubectl_options())
     }
 

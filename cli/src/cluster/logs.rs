@@ -208,10 +208,7 @@ fn gone(cause: &str, excerpt: &Excerpt) -> Entry {
 
 fn gap(cause: &str, excerpt: &Excerpt) -> Entry {
     let from = excerpt.from;
-    let to = excerpt
-        .to
-        .map(|to| format!(" to {to:.0}"))
-        .unwrap_or_default();
+    let to = excerpt.to.map_or_default(|to| format!(" to {to:.0}"));
     Entry::Remark(format!(
         "{cause}. Look in your log store, from {from:.0}{to}"
     ))

@@ -68,8 +68,8 @@ fn outage(operators: &[Deployment]) -> Option<Outage> {
     Some(Outage {
         message: format!(
             "the operator is down: Deployment {namespace}/{name} {state}. Schedules do not \
-             need it, but edits, requests and new Deployments wait for it. Run: kubectl {command} --namespace \
-             {namespace}"
+             need it, but edits, requests and new Deployments wait for it. Run: kubectl {command} \
+             --namespace {namespace}"
         ),
     })
 }

@@ -90,10 +90,7 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
             let list = args
                 .cluster
                 .command(&format!("history {}", quoted(&args.name)));
-            let why = history
-                .problem
-                .map(|why| format!(" ({why})"))
-                .unwrap_or_default();
+            let why = history.problem.map_or_default(|why| format!(" ({why})"));
             return Err(anyhow!(
                 "no such run is in the history{why}. A missed tick has no log; `{list}` lists all"
             )

@@ -56,8 +56,7 @@ pub async fn run(
         let receivers = cluster
             .read(&resource, 1)
             .await
-            .map(|app| app.receivers)
-            .unwrap_or_default();
+            .map_or_default(|app| app.receivers);
         if !receivers.is_empty() && receivers.iter().all(|receiver| receiver.tested >= Some(at)) {
             return print_answers(&receivers);
         }

@@ -48,6 +48,8 @@ fn paused<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::*;
@@ -63,8 +65,8 @@ mod tests {
             suspended_by_manifest(&shop, &Names::All),
             ["nightly-report"]
         );
-        assert!(suspended_by_manifest(&shop, &these("restock")).is_empty());
+        assert_matches!(suspended_by_manifest(&shop, &these("restock"))[..], []);
         assert_eq!(paused(&shop, &Names::All), ["restock"]);
-        assert!(paused(&shop, &these("cleanup")).is_empty());
+        assert_matches!(paused(&shop, &these("cleanup"))[..], []);
     }
 }

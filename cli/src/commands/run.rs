@@ -245,9 +245,8 @@ async fn follow(
                 Progress::Waiting => {}
                 Progress::Range(bar) => print(bar),
                 Progress::Runs { attempt, deadline } => {
-                    let until = deadline
-                        .map(|deadline| format!(", until {}", clock(deadline)))
-                        .unwrap_or_default();
+                    let until =
+                        deadline.map_or_default(|deadline| format!(", until {}", clock(deadline)));
                     print(&format!("runs, attempt {attempt}{until}"));
                 }
                 Progress::Done => {

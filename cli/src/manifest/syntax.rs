@@ -86,17 +86,23 @@ pub(super) fn yaml_1_2_events(text: &str) -> Events<'_> {
                 }
             };
             let event = match event {
-                granit::Event::Scalar(text, style, anchor, tag) => Event::Scalar {
-                    text: text.into_owned(),
-                    is_plain: style == granit::ScalarStyle::Plain,
-                    anchor: name(anchor),
+                granit::Event::Scalar {
+                    value,
+                    style,
+                    anchor_id,
+                    tag,
+                    ..
+                } => Event::Scalar {
+                    text: value.into_owned(),
+                    is_plain: matches!(style, granit::ScalarStyle::Plain { .. }),
+                    anchor: name(anchor_id),
                     tag: tag.map(|tag| format!("{}{}", tag.handle(), tag.suffix())),
                 },
-                granit::Event::Alias(anchor) => Event::Alias(anchor.to_string()),
-                granit::Event::SequenceStart(_, anchor, _)
-                | granit::Event::MappingStart(_, anchor, _) => Event::Start(name(anchor)),
-                granit::Event::SequenceEnd => Event::SequenceEnd,
-                granit::Event::MappingEnd => Event::MappingEnd,
+                granit::Event::Alias { anchor_id, .. } => Event::Alias(anchor_id.to_string()),
+                granit::Event::SequenceStart { anchor_id, .. }
+                | granit::Event::MappingStart { anchor_id, .. } => Event::Start(name(anchor_id)),
+                granit::Event::SequenceEnd { .. } => Event::SequenceEnd,
+                granit::Event::MappingEnd { .. } => Event::MappingEnd,
                 _ => return None,
             };
             Some(Ok((event, span.start.line())))

@@ -411,7 +411,7 @@ pub fn app_with(
         namespace: cluster.namespace().unwrap_or_default(),
         context: None,
         state: AppState::NotReady,
-        reason: ready.map(|ready| ready.reason.clone()).unwrap_or_default(),
+        reason: ready.map_or_default(|ready| ready.reason.clone()),
         message: ready.map_or_else(
             || {
                 let doctor = format!("`{} doctor` with the same options says why", command_name());
@@ -576,9 +576,7 @@ fn schedules(
     has_pod: bool,
     now: Timestamp,
 ) -> Vec<Schedule> {
-    let reports = leader
-        .map(AgentStatus::schedules_by_name)
-        .unwrap_or_default();
+    let reports = leader.map_or_default(AgentStatus::schedules_by_name);
     let schedules = cluster
         .spec
         .schedules

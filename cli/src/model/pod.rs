@@ -87,8 +87,7 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<PodProblem> {
         };
         let message = Some(&task.message)
             .filter(|text| !text.is_empty())
-            .map(|text| format!(": {text}"))
-            .unwrap_or_default();
+            .map_or_default(|text| format!(": {text}"));
         Some(format!("startup task {} {text}{message}", task.name))
     });
     let problems = agent.problems.iter().filter(|problem| {

@@ -51,11 +51,11 @@ pub(super) struct PageContext {
 impl axum::extract::FromRequestParts<Arc<Shared>> for PageContext {
     type Rejection = std::convert::Infallible;
 
-    async fn from_request_parts(
+    fn from_request_parts(
         parts: &mut axum::http::request::Parts,
         shared: &Arc<Shared>,
-    ) -> Result<Self, Self::Rejection> {
-        Ok(Self::new(shared.clone(), &parts.headers, &parts.uri))
+    ) -> impl Future<Output = Result<Self, Self::Rejection>> {
+        std::future::ready(Ok(Self::new(shared.clone(), &parts.headers, &parts.uri)))
     }
 }
 
@@ -125,13 +125,9 @@ impl PageContext {
             root: root.to_owned(),
             is_shared: self.shared.source.is_shared(),
             title: title.into(),
-            base: app
-                .map(|app| format!("{root}/{}", self.shared.source.key(app)))
-                .unwrap_or_default(),
-            cli: app
-                .map(|app| self.shared.source.cli(app))
-                .unwrap_or_default(),
-            name: app.map(|app| app.name.clone()).unwrap_or_default(),
+            base: app.map_or_default(|app| format!("{root}/{}", self.shared.source.key(app))),
+            cli: app.map_or_default(|app| self.shared.source.cli(app)),
+            name: app.map_or_default(|app| app.name.clone()),
             place,
             language_link: format!("{root}{}{}", self.path, query(&fields)),
             tabs: Vec::new(),

@@ -121,9 +121,8 @@ pub fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
         },
         start: row
             .start
-            .map(|start| start.to_zoned(zone.clone()).strftime("%T").to_string())
-            .unwrap_or_default(),
-        duration: row.duration_ms.map(duration).unwrap_or_default(),
+            .map_or_default(|start| start.to_zoned(zone.clone()).strftime("%T").to_string()),
+        duration: row.duration_ms.map_or_default(duration),
         attempts: if row.attempts > 0 {
             row.attempts.to_string()
         } else {
@@ -163,7 +162,7 @@ fn plot(w: &'static Words, rows: &[Row], zone: &TimeZone) -> Option<Plot> {
             title: format!(
                 "{} {result} {}",
                 text(time(row)),
-                row.duration_ms.map(duration).unwrap_or_default()
+                row.duration_ms.map_or_default(duration)
             ),
         }
     });

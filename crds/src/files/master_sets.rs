@@ -29,9 +29,7 @@ pub fn with_master_sets(
     agents: &[PolledAgent],
     now: Timestamp,
 ) -> Election {
-    let mut sets = before
-        .map(|election| election.sets.clone())
-        .unwrap_or_default();
+    let mut sets = before.map_or_default(|election| election.sets.clone());
     let mut awaits_agents = before.is_some_and(|election| election.awaits_agents);
 
     match sets.last_mut() {

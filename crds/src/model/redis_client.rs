@@ -277,6 +277,8 @@ pub struct SecretFile {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::files::agent_config::to_text;
 
@@ -362,6 +364,6 @@ mod tests {
         let role = RoleFile::deserialize(serde_json::json!([master("a"), master("b")])).unwrap();
         let servers: Vec<_> = role.clients().iter().map(RedisClient::server).collect();
         assert_eq!(servers, ["a:1/0", "b:1/0"]);
-        assert!(role.clients()[0].files().is_empty());
+        assert_matches!(role.clients()[0].files()[..], []);
     }
 }

@@ -97,6 +97,8 @@ pub fn percent(part: u64, all: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -112,6 +114,6 @@ mod tests {
         );
 
         load.role_memory_bytes = [("io".to_owned(), 0)].into();
-        assert!(load.memory_shares().is_empty());
+        assert_matches!(load.memory_shares()[..], []);
     }
 }

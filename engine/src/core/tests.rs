@@ -10,6 +10,7 @@ mod runners;
 mod startups;
 mod writes;
 
+use std::assert_matches;
 use std::time::Duration;
 
 use cabloy_crds::agent_config::Schedule;
@@ -163,8 +164,7 @@ impl Term {
                 let results = self
                     .records
                     .get(id)
-                    .map(|record| record.results.clone())
-                    .unwrap_or_default();
+                    .map_or_default(|record| record.results.clone());
                 let id = id.clone();
                 let nonce = nonce.clone();
                 let data = data.clone();
@@ -296,7 +296,7 @@ fn an_uncertain_claim_is_recorded_as_not_started_and_never_called() {
     let mut term = Term::scheduled();
     term.wake(1_000);
     term.lose();
-    assert!(term.calls.is_empty());
+    assert_matches!(term.calls[..], []);
     assert!(
         matches!(&*term.others, [Action::RecordNotStarted { attempt, .. }] if attempt.number == 1)
     );
@@ -362,7 +362,7 @@ fn after_the_term_pending_claims_are_called_but_none_are_made() {
     term.take();
     assert!(term.core.is_settled() && term.calls.len() == 1);
     term.wake(9_000);
-    assert!(term.written().is_empty());
+    assert_matches!(term.written()[..], []);
     term.step(Event::AbandonClaims);
     assert!(term.others.is_empty(), "what is called is not disowned");
 }
@@ -542,7 +542,7 @@ fn orphaned_records_are_deleted_when_found_twice() {
         .into_iter()
         .for_each(&mut orphaned);
     term.wake(30_500);
-    assert!(term.others.is_empty());
+    assert_matches!(term.others[..], []);
     term.wake(60_500);
     assert_eq!(
         term.others,

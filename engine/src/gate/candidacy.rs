@@ -117,6 +117,8 @@ impl StartupGate {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use cabloy_crds::agent_config::AgentFile;
     use serde_json::json;
 
@@ -141,11 +143,11 @@ mod tests {
         let ids = ["u/migrate/r1".to_owned()];
         let now = Timestamp::UNIX_EPOCH;
         let mut gate = StartupGate::new(Member::default(), RuntimeEnvironment::Pod("new".into()));
-        assert!(gate.step(&file, Capabilities::ALL, now).is_empty());
+        assert_matches!(gate.step(&file, Capabilities::ALL, now)[..], []);
         gate.read(&ids, &[], now);
         assert_eq!(gate.candidacy(false, now), Candidacy::NeedsLease);
         gate.mark_done(ids);
-        assert!(gate.step(&file, Capabilities::ALL, now).is_empty());
+        assert_matches!(gate.step(&file, Capabilities::ALL, now)[..], []);
         assert!(gate.is_open());
         assert_eq!(gate.candidacy(false, now), Candidacy::Withdrawn);
         assert_eq!(gate.candidacy(true, now), Candidacy::Candidate);

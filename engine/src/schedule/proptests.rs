@@ -234,8 +234,7 @@ impl World {
         let before = self
             .records
             .get(&run_key)
-            .map(|record| record.results.clone())
-            .unwrap_or_default();
+            .map_or_default(|record| record.results.clone());
         let id = run_key.record_id("a");
         let record = Record {
             id,

@@ -155,8 +155,7 @@ fn progress(run: &Run, next: &NextStep) -> (StartupState, String) {
         NextStep::Wait(until) => {
             let outcome = run
                 .outcome()
-                .map(|outcome| format!("{}: {}", outcome.reason, outcome.message))
-                .unwrap_or_default();
+                .map_or_default(|outcome| format!("{}: {}", outcome.reason, outcome.message));
             (
                 StartupState::Pending,
                 format!("the next attempt is at {until}; {outcome}"),

@@ -18,7 +18,7 @@ spec:
     spec:
       containers:
         - name: app
-          image: node:20-slim
+          image: node:26-slim
           command: [node, /code/bootstrap.js]
           env: [{name: AUDIT_URL, value: "redis://redis/3"}]
           ports: [{containerPort: 7102}]

@@ -376,6 +376,8 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use cabloy_crds::{
         agent_status::{ElectionStatus, Problem},
         problem::ProblemKind,
@@ -562,7 +564,7 @@ mod tests {
         queue.select(pods.clone(), now);
         queue.record(&pods[0], Ok(answer(true, 3, "web-0")), now, 1.0);
         assert_eq!(token(&queue), Some(4), "a former leader has a lower token");
-        assert!(queue.expire_leaders(now + LEADER_TIMEOUT / 2).is_empty());
+        assert_matches!(queue.expire_leaders(now + LEADER_TIMEOUT / 2)[..], []);
         queue.record(&pods[1], Ok(answer(false, 4, "web-1")), now, 1.0);
         assert_eq!(token(&queue), Some(4), "it has resigned just now");
         assert_eq!(

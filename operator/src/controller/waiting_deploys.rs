@@ -40,7 +40,7 @@ impl WaitingDeploys {
                     Ok(false) => break,
                     Err(error) => {
                         // The next reconciliation follows it again.
-                        tracing::warn!(%workload, %error, "a deploy that may wait cannot be retried");
+                        tracing::warn!(%workload, %error, "cannot retry a waiting deploy");
                         break;
                     }
                 }

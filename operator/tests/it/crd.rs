@@ -1124,7 +1124,7 @@ async fn kubectl_reads_the_crd_as_it_was_generated() {
     let read: CustomResourceDefinition = serde_json::from_str(&read.stdout).unwrap();
     let generated: CustomResourceDefinition =
         serde_json::from_value(cabloy_crds::resource::crd()).unwrap();
-    assert!(read.spec == generated.spec);
+    assert_eq!(read.spec, generated.spec);
 }
 
 #[tokio::test]

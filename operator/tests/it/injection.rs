@@ -73,8 +73,7 @@ async fn a_workload_gets_its_agent_and_nothing_of_it_is_lost() {
     let mounts = pod["spec"]["initContainers"]
         .as_array()
         .and_then(|containers| containers.last())
-        .map(|agent| agent["volumeMounts"].clone())
-        .unwrap_or_default();
+        .map_or_default(|agent| agent["volumeMounts"].clone());
     let token = mounts
         .as_array()
         .into_iter()

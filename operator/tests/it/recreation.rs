@@ -1,5 +1,7 @@
 //! Tests of deploys that delete and create a workload or the resource.
 
+use std::assert_matches;
+
 use cabloy_testkit::wait::until;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -161,7 +163,7 @@ async fn a_pod_that_served_while_the_operator_was_stopped_is_named_after_its_end
     stage.operator = Operator::start(stage.cluster, &stage.namespace, "1.0.0").await;
     stage.await_pod().await;
     stage.settle("shop").await;
-    assert!(without_agent(&stage, "pod").await.is_empty());
+    assert_matches!(without_agent(&stage, "pod").await[..], []);
     await_warning(&stage, "StartupBypassed", &pod).await;
 }
 

@@ -58,9 +58,7 @@ impl Boot {
         let is_left_over = fields
             .as_ref()
             .is_some_and(|fields| fields.0["metadata"]["labels"][CLUSTER_LABEL].is_null());
-        let paths = fields
-            .map(|fields| named_paths(&fields.0))
-            .unwrap_or_default();
+        let paths = fields.map_or_default(|fields| named_paths(&fields.0));
         for earlier in file
             .adoption
             .iter_mut()

@@ -47,9 +47,7 @@ pub(super) fn agent_file(
 ) -> serde_json::Result<AgentFile> {
     let observed = &*resource_identity::without_foreign_tasks(&validated.identity, observed);
     let before = observed.agent_file.as_ref();
-    let state_before = before
-        .map(|file| file.operator_state.clone())
-        .unwrap_or_default();
+    let state_before = before.map_or_default(|file| file.operator_state.clone());
     let token = state_before.token.max(highest_token(observed));
     let installation = Installation {
         id: match before.and_then(|file| file.installation.as_ref()) {

@@ -36,12 +36,9 @@ struct Build<'a> {
 /// Records in `file` on which build each revision of each task has succeeded. A rerun is a revision of its own.
 pub(super) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observed: &ObservedState) {
     let before = observed.agent_file.as_ref();
-    let mut images = before
-        .map(|before| kept_images(&before.operator_state, file))
-        .unwrap_or_default();
-    let mut replaced = before
-        .map(|before| before.operator_state.replaced_images.clone())
-        .unwrap_or_default();
+    let mut images = before.map_or_default(|before| kept_images(&before.operator_state, file));
+    let mut replaced =
+        before.map_or_default(|before| before.operator_state.replaced_images.clone());
 
     for ((task, revision), builds) in builds(file, validated, observed) {
         let of_task = images.entry(task.clone()).or_default();
@@ -105,9 +102,7 @@ pub fn changed_images(validated: &ValidatedCluster, observed: &ObservedState) ->
     let mut changed = Vec::new();
     for ((task, revision), builds) in builds(file, validated, observed) {
         let recorded = state.startup_images.get(task);
-        let mut known = recorded
-            .map(|recorded| migrated(recorded, revision))
-            .unwrap_or_default();
+        let mut known = recorded.map_or_default(|recorded| migrated(recorded, revision));
         if known.is_empty() {
             continue;
         }

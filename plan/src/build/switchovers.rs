@@ -72,9 +72,7 @@ pub(super) fn plan(
         observed,
         boots: observed.used_clients(),
         next: Switchovers {
-            state: file
-                .map(|file| file.switchovers.clone())
-                .unwrap_or_default(),
+            state: file.map_or_default(|file| file.switchovers.clone()),
             ..Switchovers::default()
         },
     };

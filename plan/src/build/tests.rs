@@ -9,7 +9,6 @@ use cabloy_crds::{
     agent_config::{AgentFile, LeaderFile, RoleFile},
     agent_status::{AgentStatus, ElectionStatus, StartupState, StartupStatus},
 };
-use kube_core::ResourceExt as _;
 use serde_json::{Value, json};
 
 use cabloy_crds::names::CLIENT_FILE;
@@ -621,10 +620,7 @@ fn files_above_1_mib_are_refused_with_their_largest_part() {
         let calendar = json!({ "name": "c", "holidays": days, "workdays": days });
         let validated = sound(&json!({ "calendars": [calendar], "schedules": schedules }));
         let built = build(&validated, &ObservedState::default(), &settings());
-        built
-            .err()
-            .map(|error| error.to_string())
-            .unwrap_or_default()
+        built.err().map_or_default(|error| error.to_string())
     };
     assert_eq!(rendered(50, 0), "", "without spaces, it fits");
     assert!(

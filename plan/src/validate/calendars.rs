@@ -72,6 +72,8 @@ pub(super) fn warn_of_missing_years(validated: &mut ValidatedCluster, now: Times
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::super::tests::{refused, sound};
@@ -113,7 +115,7 @@ mod tests {
             warn_of_missing_years(&mut validated, now.parse().unwrap());
             validated.warnings
         };
-        assert!(warnings("2026-11-30T00:00:00Z").is_empty());
+        assert_matches!(warnings("2026-11-30T00:00:00Z")[..], []);
         let december = warnings("2026-12-03T00:00:00Z");
         assert!(
             december[0].starts_with("calendars[china] lists no day of 2027"),

@@ -39,9 +39,9 @@ pub(super) fn of_startup(task: &Startup) -> Option<u64> {
     Some(u64::try_from(LONGEST.as_millis()).ok()? + task.target.grace_ms())
 }
 
-/// Returns the shortest time between two ticks, or `None` if it does not exceed `floor`. All days with ticks have them at
+/// Returns the shortest time between two ticks, or `None` if it does not exceed `min`. All days with ticks have them at
 /// the same times, so one day is enough.
-fn shortest_period(expression: &str, floor: Duration) -> Option<Duration> {
+fn shortest_period(expression: &str, min: Duration) -> Option<Duration> {
     let cron = cron::parse(expression).ok()?;
     let first = cron.next_after(Timestamp::UNIX_EPOCH, &TimeZone::UTC)?;
     let mut shortest = Duration::MAX;
@@ -50,7 +50,7 @@ fn shortest_period(expression: &str, floor: Duration) -> Option<Duration> {
         && let Some(next) = cron.next_after(tick, &TimeZone::UTC)
     {
         shortest = shortest.min(next.duration_since(tick).unsigned_abs());
-        if shortest <= floor {
+        if shortest <= min {
             return None;
         }
         tick = next;

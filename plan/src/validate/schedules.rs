@@ -113,7 +113,7 @@ fn schedule(
         time_zone: time_zone.clone().unwrap_or_else(|| "UTC".to_owned()),
         workdays: workdays.cloned(),
         overlap: overlap.unwrap_or_default(),
-        jitter_ms: jitter.map(Duration::as_millis).unwrap_or_default(),
+        jitter_ms: jitter.map_or_default(Duration::as_millis),
         timeout_ms: timeout.unwrap_or(DEFAULT_TIMEOUT).as_millis() + target.as_ref()?.grace_ms(),
         default_timeout_ms: None,
         on_timeout: on_timeout.unwrap_or_default(),

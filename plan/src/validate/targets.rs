@@ -202,10 +202,7 @@ fn resolve_queue(
     let subdomain = subdomain.clone().unwrap_or_default();
     check_text(field(".queueNameSub"), queue_name_sub.as_deref(), errors);
     check_text(field(".jobName"), job_name.as_deref(), errors);
-    let options = job_options
-        .as_ref()
-        .map(resolve_job_options)
-        .unwrap_or_default();
+    let options = job_options.as_ref().map_or_default(resolve_job_options);
     let role = role(context, QUEUE_ROLE, field(""), errors)?;
     let tenant = if subdomain.is_empty() {
         "-"

@@ -147,7 +147,7 @@ impl Core {
                     .as_ref()
                     .and_then(|known| known.done_by_other(&nonce))
                     .cloned();
-                let results = known.map(|known| known.results.clone()).unwrap_or_default();
+                let results = known.map_or_default(|known| known.results.clone());
                 let seq = term.next_seq();
                 PutItem {
                     record: Arc::new(Record {

@@ -13,6 +13,7 @@ mod seeds;
 mod terms;
 mod writes;
 
+use std::assert_matches;
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
@@ -131,7 +132,7 @@ fn one_round_of_grants_and_one_of_reads_elect() {
         cluster.answer(&grants[2]).is_empty(),
         "a late grant has no part in the round"
     );
-    assert!(cluster.answer(&reads[0]).is_empty());
+    assert_matches!(cluster.answer(&reads[0])[..], []);
     let actions = cluster.answer(&reads[1]);
     let timing = Timing { ttl: TTL };
     let claim_until = cluster.now + timing.validity() - timing.margin();

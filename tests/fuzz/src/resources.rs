@@ -1,5 +1,6 @@
 //! Input: the spec of a resource, as JSON.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use cabloy_crds::agent_config::AgentFile;
@@ -19,7 +20,7 @@ pub(crate) fn check(text: &str) -> bool {
             true
         }
         Err(errors) => {
-            assert!(!errors.is_empty());
+            assert_matches!(errors[..], [_, ..]);
             false
         }
     }

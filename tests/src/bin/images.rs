@@ -9,7 +9,7 @@ use clap::Parser;
 enum Args {
     /// Build the project's own images.
     Build,
-    /// Build all images, including the replacements for `redis:7` and `node:20-slim`.
+    /// Build all images, including the replacements for `redis:7` and `node:26-slim`.
     All,
 }
 

@@ -159,9 +159,7 @@ impl Shop<CheckingApp> {
     /// Returns the state in `leader.json`.
     #[must_use]
     pub fn state(&self) -> SwitchoverState {
-        self.file()
-            .map(|file| file.switchovers.clone())
-            .unwrap_or_default()
+        self.file().map_or_default(|file| file.switchovers.clone())
     }
 
     /// Returns the first open switchover.

@@ -42,9 +42,9 @@ pub fn child_command(program: impl AsRef<OsStr>) -> Command {
 pub fn program(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe()?;
     let folder = own.parent().context("a program in a target folder")?;
-    // Tests run from `target/debug/deps`, and programs from `target/debug`.
-    let folder = if folder.ends_with("deps") {
-        folder.parent().unwrap_or(folder)
+    // Tests run from `target/debug/build/PACKAGE/HASH/out`, and programs from `target/debug`.
+    let folder = if folder.ends_with("out") {
+        folder.ancestors().nth(4).unwrap_or(folder)
     } else {
         folder
     };

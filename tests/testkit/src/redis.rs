@@ -205,14 +205,10 @@ impl Builder {
     fn url(&self, addr: SocketAddr, dir: &Path) -> String {
         let password = self.password.as_deref().map(escaped);
         if self.has_socket() {
-            let query = password
-                .map(|password| format!("?pass={password}"))
-                .unwrap_or_default();
+            let query = password.map_or_default(|password| format!("?pass={password}"));
             return format!("redis+unix://{}{query}", dir.join(SOCKET).display());
         }
-        let password = password
-            .map(|password| format!(":{password}@"))
-            .unwrap_or_default();
+        let password = password.map_or_default(|password| format!(":{password}@"));
         format!("redis://{password}{addr}")
     }
 

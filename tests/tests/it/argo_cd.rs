@@ -140,7 +140,7 @@ async fn nightly_chart_and_app_are_synced_and_healthy_with_self_heal_and_waves()
     let deploy = async |version: &str, wave: &str, startups: Value, option: &str| {
         cluster
             .tag_image(
-                "docker.io/library/node:20-slim",
+                "docker.io/library/node:26-slim",
                 &format!("docker.io/library/shop:{version}"),
             )
             .await;

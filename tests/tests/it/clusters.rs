@@ -1,5 +1,6 @@
 //! Tests of the test clusters and their tools, on which all other tests depend.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
@@ -254,7 +255,7 @@ async fn nightly_a_killed_supervisor_of_a_node_leaves_no_process_and_what_else_i
 }
 
 async fn killed_supervisor(info: &Info) {
-    assert!(!processes(info).is_empty());
+    assert_matches!(processes(info)[..], [_, ..]);
     signal(info.pid, Signal::KILL);
     until("the end of all processes", SOON, async || {
         nothing(&processes(info))
@@ -288,7 +289,7 @@ async fn nightly_a_killed_test_takes_its_cluster_along() {
         .lines()
         .find_map(|line| serde_json::from_str(&line.expect("a line")).ok())
         .expect("a cluster");
-    assert!(!processes(&info).is_empty());
+    assert_matches!(processes(&info)[..], [_, ..]);
 
     test.kill().expect("a running test");
     test.wait().expect("its end");

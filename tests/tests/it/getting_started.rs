@@ -25,7 +25,7 @@ spec:
       terminationGracePeriodSeconds: 10
       containers:
         - name: web
-          image: node:20-slim
+          image: node:26-slim
           ports: [{containerPort: 3000}]
           args:
             - -e

@@ -199,7 +199,7 @@ async fn nightly_node_stands_in_for_the_public_image() {
         ),
     ] {
         let mut container = container;
-        container["image"] = "node:20-slim".into();
+        container["image"] = "node:26-slim".into();
         let said = run(cluster, &namespace, name, container).await;
         assert!(said.starts_with("v20."), "{said}");
     }

@@ -6,6 +6,8 @@ mod load;
 mod old_servers;
 mod preload;
 
+use std::assert_matches;
+
 use anyhow::Result;
 use cabloy_crds::switchover::{Commit, Delay, Stage};
 use cabloy_testkit::certs::Authority;
@@ -216,7 +218,7 @@ async fn a_revert_after_the_commit_removes_what_is_outdated_even_if_no_key_is_le
 
     shop.spec["redis"] = at(&old);
     shop.roll().await?;
-    assert!(shop.await_commit().await?.kept.is_empty());
+    assert_matches!(shop.await_commit().await?.kept[..], []);
     assert!(has_event(
         &shop,
         "SwitchedOver",

@@ -53,8 +53,7 @@ impl AppRedis {
         let fields = read_json(dir, INJECTED_FIELDS);
         let (secrets, clients) = boot
             .borrowing
-            .map(|borrowing| (borrowing.secrets, borrowing.clients))
-            .unwrap_or_default();
+            .map_or_default(|borrowing| (borrowing.secrets, borrowing.clients));
         // Only the boot file of an app with the preload lists them.
         let mut paths = named_paths(&fields.unwrap_or_default());
         paths.extend(secrets.into_iter().map(|(named, mounted)| (mounted, named)));

@@ -168,8 +168,7 @@ fn leader_file(text: &str, problems: &mut Vec<Problem>) -> serde_json::Result<Le
 fn take_list(json: &mut Value, field: &str) -> Vec<Value> {
     json.get_mut(field)
         .and_then(Value::as_array_mut)
-        .map(std::mem::take)
-        .unwrap_or_default()
+        .map_or_default(std::mem::take)
 }
 
 /// Parses a part that may be absent or `null`.

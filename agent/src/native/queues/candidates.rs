@@ -34,6 +34,8 @@ pub(super) fn candidates(name: &str, listed: &[String], framework: Framework) ->
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -55,6 +57,6 @@ mod tests {
 
     #[test]
     fn a_name_that_no_report_shows_has_no_candidate() {
-        assert!(candidates("-||shop||mail", &[], Framework::Cabloy4).is_empty());
+        assert_matches!(candidates("-||shop||mail", &[], Framework::Cabloy4)[..], []);
     }
 }

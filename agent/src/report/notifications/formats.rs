@@ -145,9 +145,7 @@ pub(super) fn message(
 fn hmac(key: &str, text: &str) -> String {
     let mac = Hmac::<Sha256>::new_from_slice(key.as_bytes());
     let bytes = mac.map(|mac| mac.chain_update(text).finalize().into_bytes());
-    bytes
-        .map(|bytes| BASE64_STANDARD.encode(bytes))
-        .unwrap_or_default()
+    bytes.map_or_default(|bytes| BASE64_STANDARD.encode(bytes))
 }
 
 /// Reads the answer of a service. Most of them answer 200 also if they refuse a message.

@@ -190,8 +190,9 @@ impl Destination {
         if let Some(proxy) = &self.proxy {
             let proxy = Matcher::builder()
                 .all(proxy.expose_secret())
-                .build()
-                .intercept(request.uri())
+                .build_strict()
+                .ok()
+                .and_then(|matcher| matcher.intercept(request.uri()))
                 .filter(is_usable);
             let invalid = format!(
                 "{name}.proxy is invalid: write http://HOST:PORT, with USER:PASSWORD@ if it \
@@ -288,7 +289,8 @@ fn request(url: &Url, message: Message) -> Result<Request<Full<Bytes>>, http::Er
 fn parse_header(line: &str) -> Option<(HeaderName, HeaderValue)> {
     let (name, value) = line.split_once(':')?;
     let name: HeaderName = name.trim().parse().ok()?;
-    let mut value: HeaderValue = value.trim().parse().ok()?;
+    // As text, only ASCII would be accepted.
+    let mut value = HeaderValue::from_bytes(value.trim().as_bytes()).ok()?;
     if name == header::CONTENT_LENGTH || name == header::TRANSFER_ENCODING {
         return None;
     }

@@ -83,9 +83,7 @@ impl Mover {
                 .keyspaces
                 .iter()
                 .rfind(|keyspace| keyspace.role == self.spec.role);
-            keyspace
-                .map(|keyspace| keyspace.prefix.clone())
-                .unwrap_or_default()
+            keyspace.map_or_default(|keyspace| keyspace.prefix.clone())
         };
         let old_owners = read_owners(from, &prefix, &loaded.file).await?;
         let new_owners = read_owners(to, &prefix, &loaded.file).await?;

@@ -357,9 +357,8 @@ fn cpu_warning(load: &ServerLoad, app: &App, rate: Rate) -> Warning {
 
 fn clients_warning(load: &ServerLoad, app: &App) -> Warning {
     // Each process opens connections for each queue of each tenant.
-    let queue = movable_queue(load, app)
-        .map(|role| app.advise_own_server(role).after(", or "))
-        .unwrap_or_default();
+    let queue =
+        movable_queue(load, app).map_or_default(|role| app.advise_own_server(role).after(", or "));
     queue.after("it accepts few more clients: raise maxclients")
 }
 

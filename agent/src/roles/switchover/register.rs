@@ -262,7 +262,7 @@ impl Register {
     async fn step(&self, step: &str, arguments: impl ToRedisArgs) -> Result<Outcome, Error> {
         let (reply, pods): (Reply, Vec<Vec<u8>>) =
             self.server.query(&self.call(step, arguments)).await?;
-        let pod = pods.first().map(|pod| printable(pod)).unwrap_or_default();
+        let pod = pods.first().map_or_default(|pod| printable(pod));
         match reply {
             Reply::Ok | Reply::Committed => Ok(Outcome::Done),
             Reply::Late => Ok(Outcome::Late(pod)),

@@ -34,7 +34,7 @@ async fn call(stream: &mut TcpStream, request: &str, left: &AtomicU64) -> anyhow
     let order = Ordering::Relaxed;
     let mut response = Vec::with_capacity(1_024);
     while left
-        .fetch_update(order, order, |count| count.checked_sub(1))
+        .try_update(order, order, |count| count.checked_sub(1))
         .is_ok()
     {
         stream.write_all(request.as_bytes()).await?;

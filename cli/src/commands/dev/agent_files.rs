@@ -274,6 +274,8 @@ pub fn describe(target: &Target) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::manifest;
 
@@ -336,7 +338,7 @@ mod tests {
             include_str!("../../../../examples/compose/schedules/shop.yaml"),
         ];
         for sample in samples {
-            assert!(!file(sample).schedules.is_empty());
+            assert_matches!(file(sample).schedules[..], [_, ..]);
         }
     }
 

@@ -397,6 +397,8 @@ pub fn whole_seconds(time: Timestamp) -> Timestamp {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::*;
@@ -459,12 +461,12 @@ mod tests {
                  with --port"
             ]
         );
-        assert!(reported(&mut log, &down).is_empty());
+        assert_matches!(reported(&mut log, &down)[..], []);
         assert_eq!(
             reported(&mut log, &json!({})),
             ["app: answers on 127.0.0.1:7002", "agent-1: leads"]
         );
-        assert!(reported(&mut log, &json!({})).is_empty());
+        assert_matches!(reported(&mut log, &json!({}))[..], []);
         log.forget_leader();
         assert_eq!(reported(&mut log, &json!({})), ["agent-1: leads"]);
     }
@@ -492,7 +494,7 @@ mod tests {
         let mut log = Log::since(Timestamp::UNIX_EPOCH);
         reported(&mut log, &json!({}));
         let task = |state: &str, message: &str| json!({"startups": [{"name": "migrate", "state": state, "attempt": 1, "message": message}]});
-        assert!(reported(&mut log, &task("Running", "")).is_empty());
+        assert_matches!(reported(&mut log, &task("Running", ""))[..], []);
         assert_eq!(
             reported(&mut log, &task("Pending", "500")),
             ["migrate: failed   POST /migrate   500"]
@@ -513,7 +515,7 @@ mod tests {
         ]});
         let reported_once = ["Unreachable: redis:6379: connection refused"];
         assert_eq!(reported(&mut log, &problem), reported_once);
-        assert!(reported(&mut log, &problem).is_empty());
+        assert_matches!(reported(&mut log, &problem)[..], []);
         reported(&mut log, &json!({}));
         assert_eq!(reported(&mut log, &problem), reported_once);
     }
@@ -534,6 +536,6 @@ mod tests {
             lines[1..],
             ["restock: skipped  1 tick: an earlier run is open"]
         );
-        assert!(reported(&mut log, &status).is_empty());
+        assert_matches!(reported(&mut log, &status)[..], []);
     }
 }

@@ -32,8 +32,7 @@ fn warning(framework: Framework, role: &str) -> Option<String> {
         .iter()
         .find(|other| RoleContents::of(framework, other) == contents)
         .filter(|_| contents != RoleContents::Unknown)
-        .map(|other| format!(", and keeps its {} in role {other}", contents.name()))
-        .unwrap_or_default();
+        .map_or_default(|other| format!(", and keeps its {} in role {other}", contents.name()));
     Some(format!(
         "redis.roles.{role}: {name} does not use this role{instead}: remove {role}, unless your \
          own code uses it"

@@ -87,8 +87,7 @@ fn list(selector: &JobSelector, open: &Jobs, args: &ClusterArgs, now: Timestamp)
             job.stalls.to_string(),
             job.failure
                 .as_ref()
-                .map(|failure| EN.job_error(failure))
-                .unwrap_or_default(),
+                .map_or_default(|failure| EN.job_error(failure)),
         ]);
     }
     if !open

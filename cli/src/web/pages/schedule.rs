@@ -182,7 +182,7 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
         .zip(due)
         .map(|(run, due)| OpenRun {
             due,
-            start: run.start.map(clock).unwrap_or_default(),
+            start: run.start.map_or_default(clock),
             attempt: run.attempt,
             pod: app.pod_of(run).to_owned(),
             deadline: run.deadline.map_or_else(|| "-".to_owned(), clock),

@@ -2,6 +2,8 @@ mod contents;
 mod problems;
 mod schedules;
 
+use std::assert_matches;
+
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
@@ -60,7 +62,7 @@ impl World {
             receiver: serde_json::from_value(json!({"name": "ops", "type": "Slack"})).unwrap(),
             log: NotificationLog::default(),
         };
-        assert!(world.lines(0).is_empty());
+        assert_matches!(world.lines(0)[..], []);
         world
     }
 
@@ -136,13 +138,13 @@ fn a_failure_is_reported_once_a_day_and_its_end_after_five_quiet_minutes() {
     world.finish(1, 10, "Done", &Value::Null);
     assert_eq!(world.lines(11), ["Failed s0"]);
     world.finish(0, 3_600, "Failed", &Value::Null);
-    assert!(world.lines(DAY).is_empty());
+    assert_matches!(world.lines(DAY)[..], []);
     assert_eq!(world.lines(DAY + 11), ["Failed s0"]);
     world.finish(0, DAY + 100, "Failed", &Value::Null);
     world.finish(0, DAY + 200, "Done", &Value::Null);
-    assert!(world.lines(DAY + 399).is_empty());
+    assert_matches!(world.lines(DAY + 399)[..], []);
     assert_eq!(world.lines(DAY + 400), ["Ok s0"]);
-    assert!(world.lines(3 * DAY).is_empty());
+    assert_matches!(world.lines(3 * DAY)[..], []);
 }
 
 #[test]
@@ -150,7 +152,7 @@ fn five_hundred_failures_at_once_are_one_list() {
     let mut world = World::new(500);
     (0..500).for_each(|index| world.finish(index, 10, "Failed", &Value::Null));
     assert_eq!(world.lines(11).len(), 500);
-    assert!(world.lines(16).is_empty());
+    assert_matches!(world.lines(16)[..], []);
 }
 
 #[test]
@@ -171,7 +173,7 @@ fn a_flapping_schedule_gives_at_most_two_messages_in_five_minutes() {
             );
             times.extend(world.lines(second).iter().map(|_| second));
         }
-        assert!(!times.is_empty());
+        assert_matches!(times[..], [_, ..]);
         assert!(
             times.windows(3).all(|window| window[2] - window[0] >= 300),
             "{period}: {times:?}"
@@ -186,7 +188,7 @@ fn a_failure_that_a_success_has_followed_is_reported_but_not_to_a_new_receiver()
     world.finish(0, 2, "Done", &Value::Null);
     assert_eq!(world.lines(5), ["Failed s0"]);
     world.log = NotificationLog::default();
-    assert!(world.lines(10).is_empty());
+    assert_matches!(world.lines(10)[..], []);
 }
 
 #[test]
@@ -205,11 +207,11 @@ fn a_cancelled_run_is_no_failure_and_ends_none() {
     let mut world = World::new(1);
     let cancelled = json!({"reason": "Cancelled"});
     world.finish(0, 1, "Failed", &cancelled);
-    assert!(world.lines(5).is_empty());
+    assert_matches!(world.lines(5)[..], []);
     world.finish(0, 6, "Failed", &Value::Null);
     assert_eq!(world.lines(10), ["Failed s0"]);
     world.finish(0, 11, "Failed", &cancelled);
-    assert!(world.lines(3_600).is_empty());
+    assert_matches!(world.lines(3_600)[..], []);
 }
 
 #[test]
@@ -230,7 +232,7 @@ fn missed_ticks_are_reported_also_if_a_later_tick_has_run() {
         (State::Of(Health::Missed), Some(4), Some(at(1)))
     );
     assert_eq!(world.lines(305), ["Ok s0"]);
-    assert!(world.lines(310).is_empty());
+    assert_matches!(world.lines(310)[..], []);
 }
 
 #[test]
@@ -247,7 +249,7 @@ fn a_pause_is_reported_although_the_failure_is_known() {
             Some(crate::alerts::Remedy::Run(None))
         )
     );
-    assert!(world.lines(15).is_empty());
+    assert_matches!(world.lines(15)[..], []);
 }
 
 #[test]
@@ -257,7 +259,7 @@ fn a_schedule_without_a_report_or_a_removed_one_is_not_called_ok() {
     assert_eq!(world.lines(5).len(), 2);
     world.reports.clear();
     world.file.schedules.pop();
-    assert!(world.lines(3_600).is_empty());
+    assert_matches!(world.lines(3_600)[..], []);
     assert_eq!(world.log.open.keys().collect::<Vec<_>>(), ["s0"]);
 }
 
@@ -276,7 +278,7 @@ fn each_revision_whose_startup_task_fails_is_reported_until_it_is_replaced() {
     world.migrate("v1", 1, OutcomeKind::Done);
     world.migrate("v2", 2, OutcomeKind::Rejected);
     assert_eq!(world.lines(5), ["Failed startup/migrate"]);
-    assert!(world.lines(10).is_empty());
+    assert_matches!(world.lines(10)[..], []);
     world.migrate("v3", 11, OutcomeKind::Rejected);
     assert_eq!(world.lines(15), ["Failed startup/migrate"]);
     let revision = |task, outdated| json!({"outdated": outdated, "startups": {"migrate": task}});
@@ -302,7 +304,7 @@ fn another_problem_is_reported_after_five_minutes_and_a_new_leader_does_not_end_
     );
     world.problems = Problems::since(at(1_000));
     world.status.problems.clear();
-    assert!(world.lines(1_299).is_empty());
+    assert_matches!(world.lines(1_299)[..], []);
     assert_eq!(world.lines(1_300), ["Ok Unreachable redis:6379"]);
 }
 
@@ -318,8 +320,8 @@ fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
         let mut world = World::new(0);
         let problems = json!([{"reason": kind, "path": "place", "message": "the advice"}]);
         world.status.problems = serde_json::from_value(problems).unwrap();
-        assert!(world.lines(0).is_empty());
-        assert!(world.lines(150).is_empty());
+        assert_matches!(world.lines(0)[..], []);
+        assert_matches!(world.lines(150)[..], []);
         assert_eq!(world.lines(300), [format!("Warning {kind} place")]);
         let subjects = world.problems.subjects(&world.file, &world.status, at(300));
         assert_eq!(subjects[0].firing.as_ref().unwrap().0.message, "the advice");
@@ -331,7 +333,7 @@ fn a_problem_of_redis_comes_before_one_of_the_app() {
     let mut world = World::new(0);
     let problems = ["QueueStuck", "RedisFull"].map(|kind| json!({"reason": kind, "message": ""}));
     world.status.problems = serde_json::from_value(json!(problems)).unwrap();
-    assert!(world.lines(0).is_empty());
+    assert_matches!(world.lines(0)[..], []);
     assert_eq!(
         world.lines(300),
         ["Warning RedisFull", "Warning QueueStuck"]
@@ -345,7 +347,7 @@ fn a_shard_that_fails_after_an_edit_of_shards_is_reported_once() {
     world.status.removed_runs =
         serde_json::from_value(json!([{"schedule": "s0.1of2", "result": result}])).unwrap();
     assert_eq!(world.lines(10), ["Failed s0.1of2"]);
-    assert!(world.lines(100).is_empty());
+    assert_matches!(world.lines(100)[..], []);
 }
 
 #[test]
@@ -374,7 +376,7 @@ fn a_line_that_did_not_fit_comes_with_the_next_message() {
     let items = world.items(5);
     world.log.requeue(&items[1..], &before);
     assert_eq!(world.lines(65), ["Failed s1", "Failed s2"]);
-    assert!(world.lines(125).is_empty());
+    assert_matches!(world.lines(125)[..], []);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Commands wait for memory, and a pod without a port gets only commands.
 
+use std::assert_matches;
+
 use cabloy_crds::agent_config::{CommandTarget, Target};
 use cabloy_crds::enums::RunOn;
 
@@ -89,7 +91,7 @@ fn commands_take_turns_at_their_first_attempt_and_hold_back_no_route() {
         assert_eq!(term.answer(OutcomeKind::Done), "01:00:00Z#1");
         assert_eq!(term.called(), [next]);
     }
-    assert!(term.without_memory().is_empty());
+    assert_matches!(term.without_memory()[..], []);
 }
 
 #[test]
@@ -112,7 +114,7 @@ fn another_pod_gets_as_many_commands_as_it_has_slots_and_no_route_without_a_port
     };
     let mut term = commands(RunOn::AnyPod, &["worker"]);
     assert_eq!(term.assigned_to(worker(0)), ["a", "b"]);
-    assert!(term.assigned_to(worker(2)).is_empty());
+    assert_matches!(term.assigned_to(worker(2))[..], []);
     assert_eq!(term.without_memory(), ["c"]);
 
     term.report(RUN, OutcomeKind::Done, "");

@@ -1,5 +1,7 @@
 //! The leader runs a migration, after earlier terms and beside other releases.
 
+use std::assert_matches;
+
 use super::*;
 
 const MIGRATION: &str = "u/migrate/r1";
@@ -245,7 +247,7 @@ fn a_leader_claims_a_task_only_when_its_pod_can_run_it() {
     term.step(Event::Capabilities(Capabilities::default()));
     term.answer(OutcomeKind::Done);
     term.take();
-    assert!(term.calls.is_empty());
+    assert_matches!(term.calls[..], []);
     term.step(Event::Capabilities(Capabilities::ALL));
     term.take();
     assert_eq!(term.calls.len(), 1);
@@ -261,7 +263,7 @@ fn a_leader_goes_on_after_the_last_retry_while_the_app_has_no_ready_pod() {
     let failed_at = term.now;
     term.answer(OutcomeKind::Rejected);
     term.pass(failed_at + 29_999);
-    assert!(term.calls.is_empty());
+    assert_matches!(term.calls[..], []);
     term.pass(term.now + 1);
     assert_eq!(term.calls[0].attempt.number, 2);
 }

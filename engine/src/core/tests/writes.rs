@@ -1,5 +1,7 @@
 //! Tests of how writes are collected, and of how a saved state records a success.
 
+use std::assert_matches;
+
 use super::*;
 
 /// Returns a term whose `count` schedules have been called at 1,000 ms.
@@ -70,7 +72,7 @@ fn a_saved_state_records_a_success_for_the_next_leader() {
     assert!(is_saved(&term) && term.recorded_by_nonce().is_empty());
 
     let run = term.calls[0].id.clone();
-    assert!(term.records[&run].results.is_empty());
+    assert_matches!(term.records[&run].results[..], []);
     let mut next = Term::start(Arc::clone(&term.core.file), term.records, 1_100);
     next.step(Event::GateOpen);
     let status = next.core.schedules().next().unwrap();
@@ -85,7 +87,7 @@ fn a_success_that_no_saved_state_will_cover_is_recorded_by_nonce() {
         let mut term = calling(3);
         term.succeed(0, 1_001);
         term.succeed(1, 1_002);
-        assert!(term.recorded_by_nonce().is_empty());
+        assert_matches!(term.recorded_by_nonce()[..], []);
         term
     };
     let mut term = unsaved();
@@ -126,7 +128,7 @@ fn states_wait_until_25_ms_have_passed_or_100_are_unsaved() {
     assert_eq!(term.written().len(), 2);
     term.take();
     (3..102).for_each(|call| term.succeed(call, 1_027));
-    assert!(term.written().is_empty());
+    assert_matches!(term.written()[..], []);
     term.succeed(102, 1_027);
     assert_eq!(term.written().len(), 100);
 }

@@ -102,10 +102,7 @@ fn with_pods(object: &impl Resource, revision: ObservedRevision, pods: &[Pod]) -
         pods: pods.iter().filter(belongs).filter_map(read_pod).collect(),
         name: object.name_any(),
         resource_version: object.resource_version().unwrap_or_default(),
-        created: object
-            .creation_timestamp()
-            .map(|time| time.0)
-            .unwrap_or_default(),
+        created: object.creation_timestamp().map_or_default(|time| time.0),
         uid,
         revision,
         ..UngatedRevision::default()

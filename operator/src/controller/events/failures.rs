@@ -249,6 +249,8 @@ fn aggregate(reason: &'static str, action: &str, failures: &[(&str, String)]) ->
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::controller::events::{MAX_NOTE, truncate_note};
 
@@ -287,13 +289,12 @@ mod tests {
     fn each_failure_is_reported_once_and_not_too_often() {
         let mut reported = ReportedFailures::new(None, Timestamp::MIN);
         let start = Instant::now();
-        assert!(
-            reported
-                .new_failures(
-                    &status(&[schedule("a", 0, 0, "Done"), schedule("b", 0, 0, "Done")]),
-                    start
-                )
-                .is_empty()
+        assert_matches!(
+            reported.new_failures(
+                &status(&[schedule("a", 0, 0, "Done"), schedule("b", 0, 0, "Done")]),
+                start
+            )[..],
+            []
         );
         let first = reported.new_failures(
             &status(&[schedule("a", 1, 0, "Gone"), schedule("b", 0, 3, "Done")]),
@@ -322,10 +323,9 @@ mod tests {
         let second = reported.new_failures(&next, start + MIN_INTERVAL);
         assert_eq!(reasons(&second), [("TickUnknown", "RunSchedule/a")]);
         assert!(second[0].note.contains("3 runs "), "{}", second[0].note);
-        assert!(
-            reported
-                .new_failures(&next, start + 3 * MIN_INTERVAL)
-                .is_empty()
+        assert_matches!(
+            reported.new_failures(&next, start + 3 * MIN_INTERVAL)[..],
+            []
         );
     }
 
@@ -334,8 +334,8 @@ mod tests {
         let known = status(&[schedule("a", 7, 2, "Gone")]);
         let mut reported = ReportedFailures::new(Some(&known), Timestamp::MAX);
         let now = Instant::now();
-        assert!(reported.new_failures(&known, now).is_empty());
-        assert!(reported.new_failures(&status(&[]), now).is_empty());
+        assert_matches!(reported.new_failures(&known, now)[..], []);
+        assert_matches!(reported.new_failures(&status(&[]), now)[..], []);
         assert!(
             reported.new_failures(&known, now).is_empty(),
             "a leader is back"
@@ -430,21 +430,19 @@ mod tests {
             "{}",
             first[1].note
         );
-        assert!(
-            reported
-                .new_failures(
-                    &with(true, startup(StartupState::Failed, "r1")),
-                    now + MIN_INTERVAL
-                )
-                .is_empty()
+        assert_matches!(
+            reported.new_failures(
+                &with(true, startup(StartupState::Failed, "r1")),
+                now + MIN_INTERVAL
+            )[..],
+            []
         );
-        assert!(
-            reported
-                .new_failures(
-                    &with(false, startup(StartupState::Running, "r2")),
-                    now + MIN_INTERVAL
-                )
-                .is_empty()
+        assert_matches!(
+            reported.new_failures(
+                &with(false, startup(StartupState::Running, "r2")),
+                now + MIN_INTERVAL
+            )[..],
+            []
         );
         assert_eq!(
             reported

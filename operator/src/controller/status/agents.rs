@@ -196,9 +196,8 @@ fn from_problem(problem: &Problem, pods: &[&AgentPod], observed: &ObservedState)
         };
     }
     let pod = pods.first().map_or("", |pod| &pod.name);
-    let cause = recent_end(problem, pods, observed)
-        .map(|end| format!("{}; ", end.message))
-        .unwrap_or_default();
+    let cause =
+        recent_end(problem, pods, observed).map_or_default(|end| format!("{}; ", end.message));
     Finding::from(&Problem {
         message: format!("{cause}{} (pod {pod}{others})", problem.message),
         ..problem.clone()

@@ -493,7 +493,7 @@ data:
       "revisions": {
         "new": {
           "startups": {
-            "migrate": "9947358646cc"
+            "migrate": "6bcc66e1c4ec"
           },
           "position": {
             "workload": "web",
@@ -504,7 +504,7 @@ data:
         "old": {
           "outdated": true,
           "startups": {
-            "migrate": "0fb9f0e1b3a1"
+            "migrate": "b30174c779ce"
           },
           "position": {
             "workload": "web",
@@ -527,8 +527,8 @@ data:
         "startups": {},
         "startupDigests": {
           "migrate": {
-            "0fb9f0e1b3a1": "51797cb8f35e",
-            "9947358646cc": "37f64fedb726"
+            "6bcc66e1c4ec": "37f64fedb726",
+            "b30174c779ce": "51797cb8f35e"
           }
         },
         "configVersion": 1

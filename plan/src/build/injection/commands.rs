@@ -58,8 +58,9 @@ pub(super) fn startup_probe(container: &Value, parameter: &str) -> Option<Value>
     let liveness = &container["livenessProbe"];
     let delay = liveness["initialDelaySeconds"].as_i64().unwrap_or_default();
     (liveness.is_object() && !container["startupProbe"].is_object()).then(|| {
+        let path = format!("{STARTED_PATH}?{parameter}={delay}");
         json!({
-            "httpGet": { "path": format!("{STARTED_PATH}?{parameter}={delay}"), "port": AGENT_PORT },
+            "httpGet": { "path": path, "port": AGENT_PORT },
             "periodSeconds": 1,
             "failureThreshold": i32::MAX,
         })

@@ -2,12 +2,9 @@
 //!
 //! They get nothing else. Their volume and folder have names of their own, because the boot volume marks the app.
 
-use cabloy_crds::names::{STATE_DIR, WAIT_DIR, WAIT_FILE};
-use cabloy_crds::object_names::{STATE_VOLUME, WAIT_VOLUME};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::commands::startup_probe;
-use super::pod_template::{Target, mount};
 use crate::injected_fields::InjectedFields;
 use crate::json::items_of;
 use crate::workload::{LiveWorkload, has_name};
@@ -38,21 +35,4 @@ pub(super) fn select(
         })
     };
     manifest.containers().iter().filter_map(select).collect()
-}
-
-impl WaitingContainer {
-    /// Renders the injected fields of the container.
-    pub(super) fn fields(&self, target: &Target<'_>) -> Value {
-        let flags =
-            target.with_user_flags(&self.name, &format!("--require {WAIT_DIR}/{WAIT_FILE}"));
-        let mut container = json!({
-            "name": self.name,
-            "env": [{ "name": "NODE_OPTIONS", "value": flags }],
-            "volumeMounts": [mount(WAIT_VOLUME, WAIT_DIR), mount(STATE_VOLUME, STATE_DIR)],
-        });
-        if let Some(probe) = &self.startup_probe {
-            container["startupProbe"] = probe.clone();
-        }
-        container
-    }
 }

@@ -5,7 +5,7 @@ use super::commands::Commands;
 use super::other_containers::WaitingContainer;
 use crate::build::boot_config_map::{can_borrow, has_preload};
 use crate::build::{BootConfig, Settings, former_secrets};
-use crate::env_from;
+use crate::injected_fields::ENV_FROM_FLAGS;
 use crate::validate::{Secret, ValidatedCluster, Workload};
 use cabloy_crds::object_names::{
     APP_CONFIG_VOLUME, CONFIG_VOLUME, CONTAINER_INPUTS, FORMER_SECRETS_VOLUME,
@@ -16,7 +16,8 @@ use cabloy_crds::{
     names::{
         AGENT_FILE, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR, FORMER_SECRETS_DIR,
         HEADER_SECRETS_DIR, HOLD_FILE, LEADER_FILE, NOTIFY_DIR, PRELOAD_FILE, REDLOCK_ROLE,
-        REPLACED_NODE_OPTIONS, SECRETS_DIR, SIGNING_DIR, SIGNING_KEY, STATE_DIR, role_file,
+        REPLACED_NODE_OPTIONS, SECRETS_DIR, SIGNING_DIR, SIGNING_KEY, STATE_DIR, WAIT_DIR,
+        WAIT_FILE, role_file,
     },
     object_names::{
         BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, REDIS_INPUTS, SECRETS_CHANGED_AT,
@@ -204,10 +205,10 @@ impl Target<'_> {
     }
 
     /// Adds the flags of `nodeOptions` to `ours`, and those of the container's `envFrom`.
-    pub(super) fn with_user_flags(&self, container: &str, ours: &str) -> String {
+    fn with_user_flags(&self, container: &str, ours: &str) -> String {
         let written = format!("{ours} {}", self.workload.node_options);
         if self.with_env_flags.contains(container) {
-            format!("{} {}", written.trim(), env_from::REFERENCE)
+            format!("{} {}", written.trim(), ENV_FROM_FLAGS)
         } else {
             written.trim().to_owned()
         }
@@ -219,7 +220,7 @@ impl Target<'_> {
         // Kubelet expands this with what `envFrom` has set, because it stands before our own value. A script then
         // reports it to the agent, because the operator cannot see the flags in a Secret.
         if self.validated.agent.is_some() && !self.scripts().is_empty() {
-            env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": env_from::REFERENCE }));
+            env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": ENV_FROM_FLAGS }));
         }
         if let Some(flags) = self.node_options() {
             env.push(json!({ "name": "NODE_OPTIONS", "value": flags }));
@@ -300,13 +301,27 @@ impl Target<'_> {
         if !self.waiting.is_empty() {
             volumes.push(json!({ "name": WAIT_VOLUME, "configMap": { "name": boot_config_map } }));
         }
-        let waiting = self.waiting.iter().map(|other| other.fields(self));
+        let waiting = self.waiting.iter().map(|other| self.waiting_fields(other));
         pod["containers"] = [app].into_iter().chain(waiting).collect();
         pod["volumes"] = Value::Array(volumes);
         json!({
             "metadata": { "labels": { CLUSTER_LABEL: cluster }, "annotations": annotations },
             "spec": pod,
         })
+    }
+
+    /// Renders the injected fields of a further container.
+    fn waiting_fields(&self, other: &WaitingContainer) -> Value {
+        let flags = self.with_user_flags(&other.name, &format!("--require {WAIT_DIR}/{WAIT_FILE}"));
+        let mut container = json!({
+            "name": other.name,
+            "env": [{ "name": "NODE_OPTIONS", "value": flags }],
+            "volumeMounts": [mount(WAIT_VOLUME, WAIT_DIR), mount(STATE_VOLUME, STATE_DIR)],
+        });
+        if let Some(probe) = &other.startup_probe {
+            container["startupProbe"] = probe.clone();
+        }
+        container
     }
 }
 

@@ -1,5 +1,7 @@
 //! A candidate seeds all amnesiac nodes, because no majority has state (PROTOCOL 8).
 
+use std::assert_matches;
+
 use super::*;
 use crate::record::{LAST_TERM, TermCopy};
 
@@ -103,7 +105,7 @@ fn a_candidate_only_polls_once_per_ttl_until_it_reaches_all_nodes() {
     cluster.wait(TTL * 2);
     assert_eq!(cluster.core.obstacle(), Some(Obstacle::NeedsAllNodes));
     assert_eq!(cluster.sent_to(ALL), [0, 2, 0, 2, 0, 2]);
-    assert!(cluster.sent_to(MARKS).is_empty());
+    assert_matches!(cluster.sent_to(MARKS)[..], []);
     cluster.connect(1);
     assert!(cluster.core.term_token().is_some());
 }
@@ -126,7 +128,7 @@ fn a_node_that_restarts_unnoticed_during_the_rest_must_rest_again() {
     cluster.wait(TTL / 2);
     cluster.wipe(2);
     cluster.wait(TTL / 2);
-    assert!(cluster.sent_to(SEEDS).is_empty());
+    assert_matches!(cluster.sent_to(SEEDS)[..], []);
     let until = cluster.now + TTL;
     assert_eq!(
         cluster.core.obstacle(),
@@ -144,7 +146,7 @@ fn one_unexpected_reply_ends_a_bootstrap_and_frees_its_lock() {
             assert!(cluster.lock_owner(1).is_some());
             cluster.deliver_changed(0, change);
             cluster.resume();
-            assert!(cluster.sent_to(SEEDS).is_empty());
+            assert_matches!(cluster.sent_to(SEEDS)[..], []);
             assert_eq!(cluster.lock_owner(1), None);
             cluster.wait(millis(5));
             assert!(cluster.core.term_token().is_some());
@@ -157,7 +159,7 @@ fn a_candidate_that_withdraws_ends_its_bootstrap() {
     let mut cluster = bootstrapping(STALE_READS);
     cluster.withdraw();
     cluster.resume();
-    assert!(cluster.sent_to(SEEDS).is_empty());
+    assert_matches!(cluster.sent_to(SEEDS)[..], []);
     assert_eq!(cluster.lock_owner(1), None);
 }
 
@@ -184,7 +186,7 @@ fn a_reply_to_an_earlier_bootstrap_does_not_count() {
     cluster.lose(0);
     cluster.wait(millis(5));
     cluster.deliver(&[0, 2]);
-    assert!(cluster.sent_to(STALE_READS).is_empty());
+    assert_matches!(cluster.sent_to(STALE_READS)[..], []);
     cluster.deliver(&[2]);
     assert!(cluster.core.term_token().is_some());
 }
@@ -259,7 +261,7 @@ fn only_resting_nodes_get_an_offer_and_other_connected_ones_are_queried() {
     cluster.sent.clear();
     cluster.disconnect(2);
     cluster.step(Event::Offer([].into()));
-    assert!(cluster.sent_to(OFFERS).is_empty());
+    assert_matches!(cluster.sent_to(OFFERS)[..], []);
     assert_eq!(cluster.sent_to(ALL), [0, 1]);
 }
 

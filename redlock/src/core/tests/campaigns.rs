@@ -1,5 +1,7 @@
 //! A candidate chooses its token, and passes the rounds of a campaign or gives up (PROTOCOL 2).
 
+use std::assert_matches;
+
 use super::*;
 use crate::core::election::TOKEN_LIMIT;
 use crate::message::{Body, PutVerdict};
@@ -210,7 +212,7 @@ fn a_grant_of_an_earlier_campaign_does_not_count() {
     cluster.campaign();
     cluster.deliver(&[1, 1]);
     cluster.step(earlier);
-    assert!(cluster.sent_to(READS).is_empty());
+    assert_matches!(cluster.sent_to(READS)[..], []);
     cluster.deliver(&[0]);
     assert_eq!(cluster.terms(), [2]);
 }

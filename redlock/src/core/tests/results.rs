@@ -1,5 +1,7 @@
 //! Any agent records a result by nonce, and a leader by a put if it can (PROTOCOL 6).
 
+use std::assert_matches;
+
 use super::*;
 use crate::record::NEXT;
 
@@ -113,7 +115,7 @@ fn a_leader_records_by_nonce_during_a_write_or_in_a_closing_ledger() {
         reason(&mut cluster);
         cluster.sent.clear();
         cluster.finish(1, "run", done("first"));
-        assert!(cluster.sent_to(PUTS).is_empty());
+        assert_matches!(cluster.sent_to(PUTS)[..], []);
         assert_eq!(cluster.sent_to(BY_NONCE)[..3], [0, 1, 2]);
     }
 }

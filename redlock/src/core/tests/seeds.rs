@@ -1,5 +1,7 @@
 //! The leader seeds a node that has lost its data (PROTOCOL 7).
 
+use std::assert_matches;
+
 use super::*;
 
 impl TestCluster {
@@ -37,7 +39,7 @@ fn a_disconnected_node_is_seeded_when_it_is_back() {
     let mut cluster = TestCluster::elected(3);
     cluster.disconnect(0);
     cluster.notice_loss(0);
-    assert!(cluster.sent_to(MARKS).is_empty());
+    assert_matches!(cluster.sent_to(MARKS)[..], []);
     cluster.connect(0);
     assert!(cluster.nodes[0].intact());
 }
@@ -64,7 +66,7 @@ fn a_node_that_has_not_taken_the_leaders_mark_gets_no_seed() {
         cluster.holds = MARKS;
         cluster.notice_loss(0);
         cluster.deliver_changed(0, change);
-        assert!(cluster.sent_to(SEEDS).is_empty());
+        assert_matches!(cluster.sent_to(SEEDS)[..], []);
         cluster.assert_seeded_after_a_pause(0);
     }
 }
@@ -95,7 +97,7 @@ fn a_seed_waits_until_a_majority_can_be_read() {
     let mut cluster = TestCluster::elected(3);
     cluster.disconnect(2);
     cluster.notice_loss(0);
-    assert!(cluster.sent_to(READS).is_empty());
+    assert_matches!(cluster.sent_to(READS)[..], []);
     cluster.connect(2);
     cluster.assert_seeded_after_a_pause(0);
 }
@@ -130,6 +132,6 @@ fn a_leader_that_was_replaced_seeds_nothing_and_resigns() {
     outbid(&mut cluster.nodes[2], cluster.now, 2);
     cluster.inspect(Some(2));
     cluster.notice_loss(0);
-    assert!(cluster.sent_to(SEEDS).is_empty());
+    assert_matches!(cluster.sent_to(SEEDS)[..], []);
     assert_eq!(cluster.core.leader(), Some(rival(2)));
 }

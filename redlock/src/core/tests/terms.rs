@@ -1,5 +1,7 @@
 //! A leader keeps its lease, wins further nodes, and ends its term (PROTOCOL 1, 2).
 
+use std::assert_matches;
+
 use super::*;
 
 #[test]
@@ -149,7 +151,7 @@ fn a_leader_requests_no_grant_from_a_node_that_has_promised_its_token() {
     cluster.nodes[2].expire();
     assert!(cluster.nodes[2].lock(cluster.now, "client", TTL));
     cluster.renew();
-    assert!(cluster.sent_to(GRANTS).is_empty());
+    assert_matches!(cluster.sent_to(GRANTS)[..], []);
     assert_eq!(cluster.core.term_token(), Some(1));
 }
 

@@ -1,6 +1,5 @@
 //! A running agent, and what a test asks it.
 #![expect(
-    clippy::expect_used,
     clippy::missing_panics_doc,
     reason = "each method fails the test if the agent does not do its part"
 )]

@@ -1,6 +1,5 @@
 //! Stand-ins for the apps of all pods of a test. They record each call, and answer as the test says.
 #![expect(
-    clippy::expect_used,
     clippy::missing_panics_doc,
     reason = "a call that the app cannot read fails the test"
 )]

@@ -1,5 +1,6 @@
 //! A pod that is not ready changes nothing for the pods that are.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use cabloy_crds::problem::Severity;
@@ -74,7 +75,7 @@ async fn a_deploy_harms_neither_jobs_nor_schedules(framework: Framework) -> Resu
     assert_no_tick_twice(shop);
     match framework {
         // The framework itself runs the schedules of a disabled tenant.
-        Framework::Cabloy4 => assert!(!shop.app.ticks("stock", "gone").is_empty()),
+        Framework::Cabloy4 => assert_matches!(shop.app.ticks("stock", "gone")[..], [_, ..]),
         Framework::Vona => {
             let runs = shop.app.runs("rare").len();
             assert_eq!(runs, TENANTS.len(), "only the first start runs it");

@@ -1,6 +1,7 @@
 //! Runs a real `CabloyJS` 4 app on a real Kubernetes node: the app's image with the integration module, `MariaDB`, and
 //! a Redis server for each role.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::StartupState;
@@ -150,10 +151,9 @@ async fn a_real_app_has_each_role_where_the_resource_says_and_works_without_a_vi
         let key = format!("{}fx-touch", prefix.unwrap_or_default());
         assert_eq!(keys(&stage, role, *db, "*fx-touch").await, [key], "{role}");
     }
-    assert!(
-        !keys(&stage, "queue", 1, &format!("bull_{APP}:queue:*"))
-            .await
-            .is_empty()
+    assert_matches!(
+        keys(&stage, "queue", 1, &format!("bull_{APP}:queue:*")).await[..],
+        [_, ..]
     );
     let (held, locks) = tokio::join!(
         async {

@@ -240,8 +240,8 @@ impl Heartbeat<'_> {
         let member = |release: &Release| serde_json::json!(release).to_string();
         let release = release.as_ref();
         // Until 0.8: the last of these arguments, which is the member of that set.
-        call.arg(release.map(member).unwrap_or_default())
-            .arg(self.listed.map(member).unwrap_or_default())
+        call.arg(release.map_or_default(member))
+            .arg(self.listed.map_or_default(member))
             .arg(
                 release
                     .and_then(Release::outdated_member)

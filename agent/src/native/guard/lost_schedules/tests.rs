@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use proptest::prelude::*;
 use serde_json::json;
 
@@ -221,7 +223,7 @@ fn schedules_deleted_by_old_pods_are_restored() {
     // Between two polls, the old pod takes the first tick of the new schedule.
     world.tick(&new, "a");
     world.tick(&old, "b");
-    assert!(world.existing().is_empty());
+    assert_matches!(world.existing()[..], []);
     assert_eq!(world.poll_twice(), std::slice::from_ref(&new));
     assert_eq!(world.poll_twice(), [""; 0]);
     world.tick(&new, "a");

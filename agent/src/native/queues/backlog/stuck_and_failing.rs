@@ -109,9 +109,7 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
     for queue in queues.filter(|queue| queue.keeps_failing(now)) {
         let (_, name) = split_name(&queue.name, framework);
         let failure = queue.counted.counts.last_failure.as_ref();
-        let error = failure
-            .map(|failure| EN.job_error(failure))
-            .unwrap_or_default();
+        let error = failure.map_or_default(|failure| EN.job_error(failure));
         // Jobs that wait for their next attempt are not among the failed ones.
         let option = if queue.counted.counts.failed_last_hour > 0 {
             " --failed"
@@ -172,6 +170,8 @@ pub(in crate::native::queues) fn stuck_warning(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::super::evaluate;
     use super::super::tests::{minute, queue};
     use super::*;
@@ -194,7 +194,7 @@ mod tests {
             queue.conditions = queue.next_conditions(false, minute(2));
             let stuck =
                 |now| evaluate(std::slice::from_ref(&queue), Framework::Vona, now).remove(0);
-            assert!(stuck(minute(4)).stuck.is_empty());
+            assert_matches!(stuck(minute(4)).stuck[..], []);
             let warning = stuck_warning(&stuck(minute(5)), Framework::Vona);
             assert_eq!(
                 warning.and_then(|problem| problem.path),

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use cabloy_crds::enums::Language;
 use cabloy_crds::schedule_state::Health;
 
@@ -235,7 +237,7 @@ fn equal_errors_share_a_line_and_the_rest_is_returned() {
     let items: Vec<_> = (0..500).map(item).collect();
     let (text, left) = style(ReceiverType::Slack, Language::En).fit(&items);
     assert!(text.contains("FAILED job-000, job-001, job-002"), "{text}");
-    assert!(!left.is_empty());
+    assert_matches!(left[..], [_, ..]);
     assert!(
         items
             .iter()

@@ -32,8 +32,7 @@ async fn posted(keys: &[(&str, &str)], answer: &str) -> (String, String) {
     (
         head,
         sent.err()
-            .map(|error| error.to_string().replace(&place, "SERVER"))
-            .unwrap_or_default(),
+            .map_or_default(|error| error.to_string().replace(&place, "SERVER")),
     )
 }
 
@@ -124,4 +123,11 @@ async fn an_error_names_the_key_to_correct() {
         .await;
         assert!(error.contains(said) && !error.contains("sesame"), "{error}");
     }
+}
+
+#[test]
+fn the_value_of_a_header_may_be_chinese() {
+    let (name, value) = parse_header("X-Team: 运维").unwrap();
+    assert_eq!(name, "x-team");
+    assert_eq!(value.as_bytes(), "运维".as_bytes());
 }

@@ -148,7 +148,7 @@ fn the_test_of_an_edit_asks_for_the_keys_and_jobs_that_come_to_another_database(
         let mut world = World::running(&json!({ "app": app })).with_tests();
         world.edit_field("/redis", redis);
         let entries = &world.observed.agent_file.as_ref().unwrap().unverified;
-        assert!(!entries.is_empty());
+        assert_ne!(entries.as_slice(), []);
         let incoming: Vec<_> = entries.iter().flat_map(|entry| &entry.incoming).collect();
         let prefixes: Vec<_> = incoming.iter().map(|keys| keys.prefix.as_str()).collect();
         assert_eq!(prefixes.join(" "), expected);

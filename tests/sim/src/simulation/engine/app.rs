@@ -138,7 +138,7 @@ impl Simulation {
             self.attempt_begins(pod, start)?;
             self.app_works(pod, start, start.attempt.nonce.clone());
         }
-        Ok(Some(answer).filter(|_| !lost))
+        Ok((!lost).then_some(answer))
     }
 
     fn app_works(&mut self, pod: PodId, start: &CallRequest, nonce: String) {
