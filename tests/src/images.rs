@@ -430,17 +430,10 @@ fn copy_program(root: &Path, from: &Path, to: &str) -> Result<()> {
     let to = root.join(to);
     fs::create_dir_all(to.with_file_name(""))?;
     fs::copy(from, to).with_context(|| format!("cannot copy {}", from.display()))?;
-    let libraries = output(Command::new("ldd").arg(from))?;
-    for line in libraries.lines() {
-        let (file, target) = match line.split_whitespace().collect::<Vec<_>>()[..] {
-            // An image has no `ld.so.cache`, so its loader only searches the standard folders.
-            [name, "=>", file, _] if !name.starts_with('/') => (file, format!("usr/lib/{name}")),
-            [loader, ..] if loader.starts_with('/') => (loader, loader[1..].to_owned()),
-            _ => continue,
-        };
-        let target = root.join(target);
+    for (place, file) in crate::oci::shared_libraries(from)? {
+        let target = root.join(place.trim_start_matches('/'));
         fs::create_dir_all(target.with_file_name(""))?;
-        fs::copy(file, target).with_context(|| format!("cannot copy {file}"))?;
+        fs::copy(&file, target).with_context(|| format!("cannot copy {}", file.display()))?;
     }
     Ok(())
 }

@@ -1,13 +1,34 @@
 //! Container images that consist of a few files from this machine, written as tar files for `ctr images import`.
 
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 use tar::{EntryType, Header};
 
 use cabloy_testkit::cache::sha256;
+
+/// Returns the shared libraries of a program, each after its path in an image.
+///
+/// An image has no `ld.so.cache`, so its loader searches only the standard folders, wherever this machine has them.
+pub(crate) fn shared_libraries(program: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
+    let mut ldd = std::process::Command::new("ldd");
+    let output = ldd.arg(program).output().context("ldd")?;
+    ensure!(
+        output.status.success(),
+        "ldd {}: no dynamic program",
+        program.display()
+    );
+    // ldd prints "libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)" and "/lib64/ld-linux-x86-64.so.2 (0x…)".
+    let library = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [loader, ..] if loader.starts_with('/') => Some((loader.to_owned(), loader.into())),
+        [name, "=>", file, _] => Some((format!("/usr/lib/{name}"), file.into())),
+        _ => None,
+    };
+    let listing = String::from_utf8_lossy(&output.stdout);
+    Ok(listing.lines().filter_map(library).collect())
+}
 
 /// Builder of an image with one layer.
 pub struct Image {
@@ -62,22 +83,8 @@ impl Image {
     /// # Errors
     /// Fails if a file cannot be read.
     pub fn program_at(mut self, target: &str, path: &Path) -> anyhow::Result<Self> {
-        let output = std::process::Command::new("ldd")
-            .arg(path)
-            .output()
-            .context("ldd")?;
-        ensure!(
-            output.status.success(),
-            "ldd {}: no dynamic program",
-            path.display()
-        );
-        // ldd prints "libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)" and "/lib64/ld-linux-x86-64.so.2 (0x…)".
-        let listing = String::from_utf8_lossy(&output.stdout).into_owned();
-        let libraries = listing
-            .split_whitespace()
-            .filter(|word| word.starts_with('/'));
-        for file in libraries {
-            self = self.file(file, Path::new(file))?;
+        for (place, file) in shared_libraries(path)? {
+            self = self.file(&place, &file)?;
         }
         self.file(target, path)
     }
