@@ -161,6 +161,7 @@ pub fn diagnose(
         }
     }
     explain_no_pod(&mut findings);
+    explain_block(&mut findings);
     let is_no_leader = |finding: &Finding| finding.kind() == ProblemKind::NoLeader;
     let Some(no_leader) = findings.iter().position(is_no_leader) else {
         return findings;
@@ -192,6 +193,24 @@ fn explain_no_pod(findings: &mut [Finding]) {
     for finding in findings {
         if finding.kind() == ProblemKind::NoPod {
             finding.caused_by = cause.map(|kind| kind.to_string());
+        }
+    }
+}
+
+/// The pods of a release whose migration was stopped report a failure, and those of the other releases its block.
+fn explain_block(findings: &mut [Finding]) {
+    let failed: Vec<_> = findings
+        .iter()
+        .filter(|finding| finding.kind() == ProblemKind::StartupFailed)
+        .filter_map(|finding| finding.task.clone())
+        .collect();
+    for finding in findings {
+        if finding.kind() == ProblemKind::StartupBlocked {
+            let has_failed = finding
+                .task
+                .as_ref()
+                .is_some_and(|task| failed.contains(task));
+            finding.caused_by = has_failed.then(|| ProblemKind::StartupFailed.to_string());
         }
     }
 }
@@ -490,5 +509,18 @@ mod tests {
         );
         assert_eq!(arguments(TickOverdue, "pay"), None);
         assert_eq!(Finding::new(TickFailed, "").log_arguments(), None);
+    }
+
+    #[test]
+    fn a_failed_migration_stands_for_its_own_block() {
+        let findings = [
+            (ProblemKind::StartupFailed, "startup/a"),
+            (ProblemKind::StartupBlocked, "startup/a"),
+            (ProblemKind::StartupBlocked, "startup/b"),
+        ];
+        let findings = findings.map(|(kind, task)| Finding::of_task(kind, task, task));
+        let diagnosed = diagnose(findings.to_vec(), &[], 0);
+        let visible: Vec<_> = shown(&diagnosed).collect();
+        assert_eq!(visible, [&findings[0], &findings[2]]);
     }
 }

@@ -35,7 +35,8 @@ spec:
           task.?run.orValue('') != 'OncePerPod' && task.?gate.orValue('') != 'None')
     - name: hasPreload
       expression: params.spec.app.framework != 'generic'
-    # A ReplicaSet does not name the strategy. But with Recreate it has no surge, and gets all pods at once.
+    # A ReplicaSet does not name the strategy. But with Recreate it has no surge, and gets all pods at once. An app
+    # that is scaled to zero looks the same, and has no old pods either.
     - name: oldPodsAreGone
       expression: >-
         variables.annotations[?'deployment.kubernetes.io/revision'].orValue('') != '1' &&
@@ -46,11 +47,22 @@ spec:
         variables.oldPodsAreGone || has(params.metadata.deletionTimestamp) ||
         variables.annotations[?'cabloy.io/inject'].orValue('') == 'false' ||
         params.metadata.?annotations[?'cabloy.io/paused'].orValue('') == 'true'
+    - name: imagesWithScript
+      expression: >-
+        object.spec.template.spec.containers.filter(container, container.?env.orValue([]).exists(variable,
+          variable.name == 'NODE_OPTIONS' && variable.?value.orValue('').contains('/etc/cabloy/boot/'))
+        ).map(container, container.image)
+    # The operator adds this volume where further containers with the app's image must wait. It leaves alone one that
+    # has flags of its own.
+    - name: hasUngatedContainer
+      expression: >-
+        object.spec.template.spec.?volumes.orValue([]).exists(volume, volume.name == 'cabloy-wait') &&
+        object.spec.template.spec.containers.exists(container, container.image in variables.imagesWithScript &&
+          !container.?env.orValue([]).exists(variable, variable.name == 'NODE_OPTIONS'))
     - name: hasFields
       expression: >-
         variables.hasPreload || variables.migrations.exists(task, has(task.target.command))
-          ? object.spec.template.spec.containers.exists(container, container.?env.orValue([]).exists(variable,
-              variable.name == 'NODE_OPTIONS' && variable.?value.orValue('').contains('/etc/cabloy/boot/')))
+          ? size(variables.imagesWithScript) > 0 && !variables.hasUngatedContainer
           : object.spec.template.spec.?initContainers.orValue([]).exists(container, container.name == 'cabloy-agent')
   validations:
     - expression: >-

@@ -418,16 +418,16 @@ problems! {
         /// A startup task has used up its retries, or an attempt of any release was stopped: by its timeout, its memory
         /// limit or the end of its pod. The message says if it keeps trying.
         ///
-        /// After such a stop, first wait until the database has ended the statement. If it has committed, mark it as
-        /// applied in your migration tool. Then run `cabloy run startup/NAME`. After another failure, do the same or
-        /// deploy a fixed image. See `docs/guides/migrations.md#if-the-migration-fails`.
+        /// After such a stop, first wait until the database has ended the statement. In your migration tool, release
+        /// its lock, and mark the migration as applied if it has committed. Then run `cabloy run startup/NAME`. After
+        /// another failure, do the same or deploy a fixed image. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupFailed: Error, App, Agent, ClusterNotReady, RunLog, [Blocks];
         /// The pods that serve have done their startup task, but an attempt of another release was stopped. The next
         /// deploy would wait for you.
         ///
-        /// Wait until the database has ended the statement. If it has committed, mark it as applied in your migration
-        /// tool. Then run `cabloy run startup/NAME`, which lifts the block and repeats nothing. See
-        /// `docs/guides/migrations.md#if-the-migration-fails`.
+        /// Wait until the database has ended the statement. In your migration tool, release its lock, and mark the
+        /// migration as applied if it has committed. Then run `cabloy run startup/NAME`, which lifts the block and
+        /// repeats nothing. See `docs/guides/migrations.md#if-the-migration-fails`.
         StartupBlocked: Warning, App, Agent, WorkAtRisk, None;
         /// A startup task has been running for more than ten minutes.
         ///

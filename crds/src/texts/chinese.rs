@@ -218,7 +218,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请排除故障。只有提示给出命令时，才确认或放弃迁移。不要删除旧服务器。"
         }
         Kind::StartupFailed => {
-            "如果某次尝试因超时、内存不足或 Pod 结束而被终止，请先等数据库执行完该语句；如果它已提交，请在迁移工具中把它标记为已执行，\
+            "如果某次尝试因超时、内存不足或 Pod 结束而被终止，请先等数据库执行完该语句；在迁移工具中释放它的锁，\
+             如果它已提交，请把它标记为已执行，\
              再运行 cabloy run startup/NAME。其他失败请同样处理，或者发布修复后的镜像。"
         }
         Kind::ContainerNotGated => {
@@ -296,7 +297,8 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::RunSlow => "请查看日志。如果它已卡住，请用 cabloy cancel 结束它。",
         Kind::StartupSlow => "请查看日志和数据库中的锁。如果它已卡住，请删除提示中的 Pod。",
         Kind::StartupBlocked => {
-            "请等待数据库结束该语句。如果已提交，请在迁移工具中标记为已应用，再执行提示中的命令。"
+            "请等待数据库结束该语句，并在迁移工具中释放它的锁。如果已提交，请标记为已应用，\
+             再执行提示中的命令。"
         }
         Kind::RunSilent | Kind::StartupSilent | Kind::PodLost => {
             "如果 Pod 卡住或者节点失联，请先确认它已经停止，再用提示中的命令强制删除它。"

@@ -110,6 +110,10 @@ impl Task {
         let summary = stopped.stopped(now);
         let repair = match stopped.stop(now) {
             _ if summary.reason == COMMAND_OUT_OF_MEMORY => "raise the memory limit, and ",
+            // Only a startup probe leaves less than a day of the default timeout.
+            Some(Stop::Limit) if self.startup.default_timeout_ms.is_some() => {
+                "let your startupProbe allow more time, if you have one, and "
+            }
             Some(Stop::Limit) => "raise timeout, and ",
             Some(Stop::Interruption) | None => "",
         };
@@ -119,8 +123,8 @@ impl Task {
             cause = format!("it was stopped in pod {pod} of another release: {cause}");
         }
         format!(
-            "{cause}; wait for that work to end, and if it has committed, mark it as applied in \
-             your migration tool; then {repair}allow the next attempt with cabloy run {id}"
+            "{cause}; wait for that work to end; in your migration tool, release its lock, and \
+             mark it as applied if it has committed; then {repair}allow the next attempt with cabloy run {id}"
         )
     }
 

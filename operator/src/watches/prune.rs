@@ -4,8 +4,8 @@ mod pod;
 
 use super::parse::{Watched, or_empty};
 use cabloy_crds::object_names::{
-    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, REDIS_INPUTS, RELOADER_IGNORE, WORKLOAD_INPUTS,
-    boot_prefix, prefix,
+    BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, CONTAINER_INPUTS, REDIS_INPUTS, RELOADER_IGNORE,
+    WORKLOAD_INPUTS, boot_prefix, prefix,
 };
 use cabloy_plan::items_of;
 use cabloy_plan::{StoredCluster, emptied_list};
@@ -142,7 +142,13 @@ impl Watched for ConfigMap {
             }
         }
         self.annotations_mut().retain(|name, _| {
-            [REDIS_INPUTS, RELOADER_IGNORE, WORKLOAD_INPUTS].contains(&name.as_str())
+            [
+                CONTAINER_INPUTS,
+                REDIS_INPUTS,
+                RELOADER_IGNORE,
+                WORKLOAD_INPUTS,
+            ]
+            .contains(&name.as_str())
         });
     }
 }

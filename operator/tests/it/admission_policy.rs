@@ -166,4 +166,20 @@ async fn only_a_replica_set_that_needs_the_fields_waits_whenever_the_crd_is_inst
         waits(&with_agent, expected[1]).await;
         waits(&with_script, false).await;
     }
+
+    let with_worker = |worker: Value, volume: &str| {
+        let mut replica_set = with_script.clone();
+        let pod = &mut replica_set["spec"]["template"]["spec"];
+        pod["containers"].as_array_mut().unwrap().push(worker);
+        pod["volumes"] = json!([{"name": volume, "emptyDir": {}}]);
+        replica_set
+    };
+    let worker = json!({"name": "worker", "image": "shop"});
+    let mut with_flags = worker.clone();
+    with_flags["env"] = json!([{"name": "NODE_OPTIONS", "value": "--x"}]);
+    let proxy = json!({"name": "proxy", "image": "nginx"});
+    waits(&with_worker(worker.clone(), "cabloy-wait"), true).await;
+    waits(&with_worker(worker, "cabloy-boot"), false).await;
+    waits(&with_worker(with_flags, "cabloy-wait"), false).await;
+    waits(&with_worker(proxy, "cabloy-wait"), false).await;
 }

@@ -517,6 +517,14 @@ fn assert_file_is_kept(version: &str, mut before: Value, now: &Value) {
         assert!(current.as_u64() >= released.as_u64(), "{version}");
         *released = current.clone();
     }
+    // The same digests now have another name. See `OperatorState::startup_inputs`.
+    if let Some(digests) = before["floor"]
+        .as_object_mut()
+        .unwrap()
+        .remove("startupInputs")
+    {
+        before["floor"]["startupDigests"] = digests;
+    }
     assert_eq!(lost("agent.json", &before, now), [""; 0], "{version}");
     assert_eq!(now["format"], 2);
     for revision in now["revisions"].as_object().unwrap().values() {

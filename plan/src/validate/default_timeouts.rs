@@ -10,6 +10,9 @@ use jiff::{Timestamp, tz::TimeZone};
 
 const LONGEST: Duration = Duration::from_hours(24);
 
+/// Number of days with ticks that cover the patterns of weeks and months.
+const DAYS_SEARCHED: usize = 32;
+
 /// Time between the deadline of a run and the next tick.
 const MARGIN: Duration = Duration::from_mins(1);
 
@@ -39,23 +42,36 @@ pub(super) fn of_startup(task: &Startup) -> Option<u64> {
     Some(u64::try_from(LONGEST.as_millis()).ok()? + task.target.grace_ms())
 }
 
-/// Returns the shortest time between two ticks, or `None` if it does not exceed `min`. All days with ticks have them at
-/// the same times, so one day is enough.
+/// Returns the shortest time between two ticks, or `None` if it does not exceed `min`.
 fn shortest_period(expression: &str, min: Duration) -> Option<Duration> {
     let cron = cron::parse(expression).ok()?;
-    let first = cron.next_after(Timestamp::UNIX_EPOCH, &TimeZone::UTC)?;
+    let next_after = |time| cron.next_after(time, &TimeZone::UTC);
+    let first = next_after(Timestamp::UNIX_EPOCH - Duration::from_secs(1))?;
+    let day = |time: Timestamp| TimeZone::UTC.to_datetime(time).date();
+
+    // All days with ticks have them at the same times.
     let mut shortest = Duration::MAX;
     let mut tick = first;
-    while tick < first + LONGEST
-        && let Some(next) = cron.next_after(tick, &TimeZone::UTC)
-    {
+    while let Some(next) = next_after(tick).filter(|next| day(*next) == day(first)) {
         shortest = shortest.min(next.duration_since(tick).unsigned_abs());
         if shortest <= min {
             return None;
         }
         tick = next;
     }
-    Some(shortest)
+
+    // The night can be shorter still, if two such days follow each other.
+    let first_to_last = tick.duration_since(first);
+    for _ in 0..DAYS_SEARCHED {
+        let Some(next) = next_after(tick) else { break };
+        let night = next.duration_since(tick).unsigned_abs();
+        shortest = shortest.min(night);
+        if night <= LONGEST {
+            break;
+        }
+        tick = next + first_to_last;
+    }
+    (shortest > min).then_some(shortest)
 }
 
 #[cfg(test)]
@@ -76,6 +92,10 @@ mod tests {
             ),
             (json!({"cron": "0 1,9,23 * * *"}), 119),
             (json!({"cron": "0 9,17 * * 1"}), 479),
+            (json!({"cron": "0 6,22 * * 1-4"}), 479),
+            (json!({"cron": "0 6,22 1,15,16 * *"}), 479),
+            (json!({"cron": "0 6,22 * * 1"}), 959),
+            (json!({"cron": "0 0,1 * * *"}), 59),
             (json!({"cron": "0 0 29 2 *"}), 1_440),
             (json!({"cron": "0 3 * * *", "timeout": "5m"}), 5),
             (

@@ -300,6 +300,40 @@ async fn nightly_a_release_with_its_own_flags_waits_and_continues_after_kubernet
 
 #[tokio::test]
 #[ignore = "e2e"]
+async fn nightly_a_new_worker_waits_and_the_advised_undo_of_a_waiting_deploy_keeps_the_release() {
+    let app = App::new(require_node!(), "later").await;
+    app.apply_migration().await;
+    app.deploy(&[web(1)]).await;
+    app.until_ready().await;
+    app.deploy(&[web(2), container("worker", 4000, 2)]).await;
+    app.until_noted("worker 2").await;
+    app.until_ready().await;
+    assert!(!app.notes().contains("unmigrated"), "{}", app.notes());
+
+    app.deploy(&[with_own_flags(web(3)), container("worker", 4000, 3)])
+        .await;
+    let option = until("the advice", POD, async || {
+        let get = ["get", "cabloycluster/shop", "--output=json"];
+        let resource = app.stage.kubectl(&get).await;
+        let mut words = resource.split([' ', ',']);
+        let option = words.find(|word| word.starts_with("--to-revision="));
+        option.map(str::to_owned)
+    })
+    .await;
+    app.stage.kubectl(&["rollout", "undo", WEB, &option]).await;
+    app.until_ready().await;
+    let image = "--output=jsonpath={.spec.template.spec.containers[*].image}";
+    let images = app.stage.kubectl(&["get", WEB, image]).await;
+    assert_eq!(
+        images,
+        [&web(2)["image"]; 2]
+            .map(|name| name.as_str().unwrap())
+            .join(" ")
+    );
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
 async fn an_app_with_recreate_is_never_left_without_pods() {
     let app = App::new(require_node!(), "recreate").await;
     app.apply_migration().await;

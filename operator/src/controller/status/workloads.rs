@@ -88,13 +88,19 @@ pub(super) fn findings(applied: &Applied, observed: &ObservedState) -> Vec<Findi
 
 /// Returns the problem of a Deployment that starts no new pod, because the operator cannot inject it.
 pub(super) fn waiting_deploy(reference: &WorkloadRef, observed: &ObservedState) -> Option<Finding> {
-    observed.live(reference)?.awaits_injection().then(|| {
-        let message = format!(
-            "{reference}: its deploy waits, because new pods would lack the resource's settings: \
-             fix the other problem, and it continues"
-        );
-        Finding::new(ProblemKind::DeployWaiting, message)
-    })
+    let live = observed
+        .live(reference)
+        .filter(|live| live.awaits_injection())?;
+    // The waiting release has no ReplicaSet, so a plain undo would go to the revision before the one that serves.
+    let serving = live.0["metadata"]["annotations"]["deployment.kubernetes.io/revision"].as_str();
+    let undo = serving.map_or_default(|revision| {
+        format!(". An undo needs --to-revision={revision}, or it skips the release that serves")
+    });
+    let message = format!(
+        "{reference}: its deploy waits, because new pods would lack the resource's settings: fix \
+         the other problem, and it continues{undo}"
+    );
+    Some(Finding::new(ProblemKind::DeployWaiting, message))
 }
 
 fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Finding> {

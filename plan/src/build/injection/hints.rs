@@ -52,7 +52,9 @@ pub(super) fn hints(
             items_of(&container["envFrom"]).any(|source| source["secretRef"].is_object());
         let may_lose_flags = !fields.appends_flags(target.container)
             && (has_secret || target.with_env_flags.contains(target.container));
-        if may_lose_flags && !fields.reports_node_options() {
+        if (may_lose_flags && !fields.reports_node_options())
+            || has_worker_with_own_secret(live, container, fields)
+        {
             notes.push(WorkloadNotice::EnvFrom);
         } else if workload.node_options.is_empty()
             && !fields.appends_flags(target.container)
@@ -72,6 +74,20 @@ pub(super) fn hints(
         });
     }
     notes
+}
+
+/// Returns whether a further container may lose flags of a Secret. Only the app's container reports such a loss.
+fn has_worker_with_own_secret(live: &LiveWorkload, app: &Value, fields: &InjectedFields) -> bool {
+    let is_waiting = |other: &&Value| {
+        let name = other["name"].as_str().unwrap_or_default();
+        fields.holds(name) && !fields.appends_flags(name)
+    };
+    let is_shared = |source| items_of(&app["envFrom"]).any(|of_app| of_app == source);
+    live.containers()
+        .iter()
+        .filter(is_waiting)
+        .flat_map(|other| items_of(&other["envFrom"]))
+        .any(|source| source["secretRef"].is_object() && !is_shared(source))
 }
 
 /// Returns what weakens the promise that old pods serve, and new code waits, until a migration has succeeded.

@@ -298,7 +298,12 @@ impl Target<'_> {
         {
             app["startupProbe"] = probe.clone();
         }
-        if !self.waiting.is_empty() {
+        // Also without a further container, because the volume tells the admission policy that a new one must wait.
+        if self
+            .commands
+            .as_ref()
+            .is_some_and(|commands| !commands.file.before_boot.is_empty())
+        {
             volumes.push(json!({ "name": WAIT_VOLUME, "configMap": { "name": boot_config_map } }));
         }
         let waiting = self.waiting.iter().map(|other| self.waiting_fields(other));

@@ -315,3 +315,9 @@ fn the_fields_follow_the_containers_unless_0_6_0_has_stored_them() {
         );
     }
 }
+
+#[test]
+fn a_second_container_with_a_secret_of_its_own_gets_a_notice() {
+    let (mut world, validated) = with_worker(&json!({"envFrom": [{"secretRef": {"name": "a"}}]}));
+    assert_eq!(world.reconcile(&validated), [WorkloadNotice::EnvFrom]);
+}
