@@ -124,7 +124,8 @@ impl Task {
         }
         format!(
             "{cause}; wait for that work to end; in your migration tool, release its lock, and \
-             mark it as applied if it has committed; then {repair}allow the next attempt with cabloy run {id}"
+             mark it as applied if it has committed; then {repair}allow the next attempt with \
+             cabloy run {id}"
         )
     }
 
