@@ -334,6 +334,51 @@ async fn nightly_a_new_worker_waits_and_the_advised_undo_of_a_waiting_deploy_kee
 
 #[tokio::test]
 #[ignore = "e2e"]
+async fn nightly_deploys_continue_after_ten_minutes_by_a_pause_or_by_the_return_of_the_operator() {
+    let mut app = App::new(require_node!(), "down").await;
+    app.apply_migration().await;
+    let task = json!({"name": "migrate", "target": {"command": ["true"]}});
+    let blog = json!({
+        "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "blog"},
+        "spec": {"app": {"framework": "generic"}, "workloads": [{"name": "blog"}], "redis": {"host": "redis"}, "startups": [task]},
+    });
+    app.stage.apply(&blog.to_string()).await;
+    let of_shop = app.deployment(&[web(1)]).to_string();
+    let of_blog = app.deployment(&[container("blog", 7002, 2)]).to_string();
+    let of_blog = of_blog
+        .replace("shop-web", "blog")
+        .replace(r#""web""#, r#""blog""#);
+
+    let wait_and_pause = async |stage: &Testbed| {
+        stage.apply(&of_shop).await;
+        stage.apply(&of_blog).await;
+        tokio::time::sleep(Duration::from_mins(10)).await;
+        assert_eq!(
+            stage
+                .kubectl(&[
+                    "get",
+                    "pods",
+                    "--output=name",
+                    "--selector=app in (shop-web, blog)"
+                ])
+                .await,
+            ""
+        );
+        stage
+            .kubectl(&["annotate", "cabloycluster/blog", "cabloy.io/paused=true"])
+            .await;
+        stage
+            .kubectl(&["annotate", "deployment/blog", "retry=1"])
+            .await;
+        stage.rolled_out("deployment/blog").await;
+    };
+    app.stage.without_operator(wait_and_pause).await;
+    app.until_noted("app 1").await;
+    assert!(app.notes().contains("app 1 migrated"), "{}", app.notes());
+}
+
+#[tokio::test]
+#[ignore = "e2e"]
 async fn an_app_with_recreate_is_never_left_without_pods() {
     let app = App::new(require_node!(), "recreate").await;
     app.apply_migration().await;
