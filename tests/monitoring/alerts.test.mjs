@@ -406,6 +406,7 @@ const OWN_ALERT = {
   TicksMissed: ofSchedule('Missed'),
   TickOverdue: ofSchedule('Overdue'),
   ClockAhead: ofSchedule('Overdue'),
+  RunSlow: ofSchedule('Overdue'),
   ScheduleDisabled: ofSchedule('Disabled'),
   SchedulePaused: ofSchedule('Paused'),
   NotReported: [[idleLeader('a', 0, END), stored('Unknown', 0, END)], attention],
