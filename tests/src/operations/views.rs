@@ -1,5 +1,6 @@
 //! Reads what people see: `kubectl get`, `cabloy status` and the operator's metrics.
 
+use super::one_commit::Change;
 use super::{
     Kind, Operation, World,
     truth::{Says, View},
@@ -31,10 +32,20 @@ pub(super) async fn read(world: &World) -> [Result<View, String>; 3] {
         0
     };
     [
-        table(&table_output, not_due),
+        table(&table_output, not_due, adds_schedule(world)),
         status(&status_output, schedule),
         metrics(&output(METRICS).await, &resource, schedule),
     ]
+}
+
+/// Returns whether the current step adds a schedule. Its state is rightly unknown until a leader has read the edit.
+fn adds_schedule(world: &World) -> bool {
+    let edits = |operation: &Operation| operation.changes.contains(&Change::Schedule);
+    let first = world
+        .steps
+        .iter()
+        .position(|step| step.operations.iter().any(edits));
+    first.is_some_and(|index| index + 1 == world.steps.len())
 }
 
 /// Returns the cell of a table. Each column starts where its title does.
@@ -51,7 +62,7 @@ fn daily_without_result(status: &str) -> usize {
 }
 
 /// Reads the column SCHEDULES of `kubectl get`. `not_due` is the number of schedules that cannot have a result yet.
-fn table(output: &str, not_due: usize) -> Result<View, String> {
+fn table(output: &str, not_due: usize, has_new_schedule: bool) -> Result<View, String> {
     let text = format!("kubectl get:\n{output}");
     let (titles, row) = output.split_once('\n').ok_or(&text)?;
     let others: Vec<_> = cell(titles, row, "SCHEDULES")
@@ -60,7 +71,11 @@ fn table(output: &str, not_due: usize) -> Result<View, String> {
         .split(", ")
         .skip(1)
         .collect();
-    let waits = |part: &&str| part.ends_with("running") || part.ends_with("not run yet");
+    let waits = |part: &&str| {
+        part.ends_with("running")
+            || part.ends_with("not run yet")
+            || (has_new_schedule && *part == "1 unknown")
+    };
     let says = match others[..] {
         [] => Says::Ok,
         [only] if only == format!("{not_due} not run yet") => Says::Ok,

@@ -482,28 +482,37 @@ impl Simulation {
         self.plan.clocks != Clocks::Jump && !has_slept && !self.misses_jump(pod, start)
     }
 
-    /// Returns whether the masters' time has jumped past the deadline while the start was on its way to a runner, and no
-    /// discovery has shown that yet. The runner cannot distinguish this from a world without the jump.
+    /// Returns whether the masters' time has jumped past the deadline since the claim, and nothing has shown that to the
+    /// caller yet. It cannot distinguish this from a world without the jump. A leader learns the time from each reply,
+    /// and a runner only from a discovery.
     fn misses_jump(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let nonce = &start.attempt.nonce;
         let deadline = start.attempt.deadline;
-        let sender = self.run_oracle.senders.get(nonce);
-        let has_jumped =
-            sender.is_some_and(|(_, _, sent)| self.nodes.iter().any(|node| node.jumped > *sent));
-        let clock = i128::from(self.pods[pod].clock.read(self.now).as_nanos());
-        let offset = self.run_oracle.roll_offsets.get(&pod);
-        let is_told = offset.is_none_or(|offset| clock + offset >= deadline.as_nanosecond());
-        any_pod::ticket(nonce).is_some() && has_jumped && !is_told && self.is_past(deadline)
+        let Some(&(_, _, sent)) = self.run_oracle.senders.get(nonce) else {
+            return false;
+        };
+        let mut jumped = (0..self.nodes.len()).filter(|node| self.nodes[*node].jumped > sent);
+        let is_unaware = if any_pod::ticket(nonce).is_some() {
+            let clock = i128::from(self.pods[pod].clock.read(self.now).as_nanos());
+            let offset = self.run_oracle.roll_offsets.get(&pod);
+            let is_told = offset.is_none_or(|offset| clock + offset >= deadline.as_nanosecond());
+            jumped.next().is_some() && !is_told
+        } else {
+            jumped.any(|node| self.pods[pod].tainted[node])
+        };
+        is_unaware && self.is_past(deadline)
     }
 
     /// Returns whether a call may start beside an attempt with this deadline: the earlier of both has reached its own.
-    ///
-    /// If clocks drift beyond the bound, a runner may still start in the moment in which the leader sees the deadline.
     fn may_meet(&mut self, start: &CallRequest, deadline: Timestamp) -> bool {
-        let own = start.attempt.deadline;
-        let is_at_deadline = (self.now_by_median() - own.as_nanosecond()).abs() <= self.slack();
-        self.is_past(deadline)
-            || self.plan.clocks == Clocks::Loose && own < deadline && is_at_deadline
+        self.is_past(deadline) || start.attempt.deadline < deadline && self.races_deadline(start)
+    }
+
+    /// If clocks drift beyond the bound, a runner may still start in the moment in which the leader sees the deadline.
+    /// The leader's next attempt may then run, or have ended already.
+    fn races_deadline(&mut self, start: &CallRequest) -> bool {
+        let distance = self.now_by_median() - start.attempt.deadline.as_nanosecond();
+        self.plan.clocks == Clocks::Loose && distance.abs() <= self.slack()
     }
 
     /// Records that an app starts an attempt, by a call or a query.
@@ -521,8 +530,9 @@ impl Simulation {
             return Ok(());
         }
         let timely = self.keeps_time(pod, start);
+        let is_race = any_pod::ticket(&attempt.nonce).is_some() && self.races_deadline(start);
         let run = self.run_oracle.runs.entry(id.clone()).or_default();
-        if run.is_final && timely {
+        if run.is_final && timely && !is_race {
             return broken(
                 Invariant::FinishedStaysFinished,
                 format!("{what} starts after a final result"),
