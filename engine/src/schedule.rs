@@ -225,7 +225,8 @@ impl ActiveSchedule {
         records: BTreeMap<RunKey, Record>,
         now: Timestamp,
     ) -> (Self, Vec<Action>) {
-        let unsaved = state.is_none();
+        let is_new = state.is_none();
+        let mut unsaved = is_new;
         let mut state = state.unwrap_or_else(|| {
             ScheduleState::new(
                 truncate_to_ms(now),
@@ -247,7 +248,7 @@ impl ActiveSchedule {
             // still run, so its record must stay.
             let may_run =
                 record.results.is_empty() && claim.is_some_and(|claim| claim.deadline > now);
-            let is_first_run = unsaved && may_run;
+            let is_first_run = is_new && may_run;
             if is_first_run {
                 state.open.extend(run_key.tick());
             }
@@ -256,13 +257,14 @@ impl ActiveSchedule {
             let is_forgotten = !is_first_run
                 && claimed < state.created
                 && manual::is_not_requested(&run_key, &schedule, &state);
-            // This leader's file may be older than the request, which must not run again when it arrives.
+            // This leader's file may be older than the request, which must not run again when it arrives. A claim
+            // without a result may have reached the app too.
             if is_forgotten
-                && record.results.iter().any(|result| result.done)
                 && let Some(id) = run_key.trigger()
                 && !state.is_finished(&run_key)
             {
                 state.handle(state::trigger_name(id), |_| true);
+                unsaved = true;
             }
             if (state.is_finished(&run_key) || is_forgotten)
                 && rules.hold(Rule::FinishedStaysFinished)

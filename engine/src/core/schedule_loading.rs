@@ -180,8 +180,13 @@ impl Core {
             });
         }
         for action in actions {
-            if let schedule::Action::DeleteRecord(id) = action {
-                self.saves.delete(id);
+            match action {
+                // Until the state is saved, only the record shows that its run has happened.
+                schedule::Action::DeleteRecord(id) if active.is_unsaved() => {
+                    self.saves.add(name, Some(id));
+                }
+                schedule::Action::DeleteRecord(id) => self.saves.delete(id),
+                _ => {}
             }
         }
         self.schedules.insert(Arc::clone(name), Box::new(active));

@@ -88,28 +88,35 @@ fn at_most_a_hundred_triggers_run_at_once() {
 }
 
 #[test]
-fn a_finished_trigger_stays_finished_for_a_leader_without_its_request_and_without_a_state() {
-    let run_key = RunKey::Trigger("once".to_owned());
-    let record = Record {
-        id: run_key.record_id("a"),
-        attempt: 1,
-        token: 1,
-        seq: 1,
+fn a_claimed_trigger_is_not_repeated_by_a_leader_without_its_request_and_with_a_later_state() {
+    let done = RunResult {
         nonce: "n".to_owned(),
-        data: Data::new(&ClaimData::default()),
-        results: vec![RunResult {
-            nonce: "n".to_owned(),
-            done: true,
-            data: Data::new(&outcome(1, OutcomeKind::Done)),
-        }],
+        done: true,
+        data: Data::new(&outcome(1, OutcomeKind::Done)),
     };
-    let records = [(run_key, record)].into();
-    let (mut active, _) = ActiveSchedule::new(every(60_000), None, records, at(2)).unwrap();
-    let mut requested = every(60_000);
-    requested.triggers.push(Trigger {
-        id: "once".to_owned(),
-        accepted_at: None,
-    });
-    active.update(requested, at(3)).unwrap();
-    assert_eq!(claims(&mut active, 3), [""; 0]);
+    for results in [vec![done], vec![]] {
+        let run_key = RunKey::Trigger("once".to_owned());
+        let record = Record {
+            id: run_key.record_id("a"),
+            attempt: 1,
+            token: 1,
+            seq: 1,
+            nonce: "n".to_owned(),
+            data: Data::new(&ClaimData::default()),
+            results,
+        };
+        let records = [(run_key, record)].into();
+        let (mut first, _) =
+            ActiveSchedule::new(every(60_000), None, BTreeMap::new(), at(1)).unwrap();
+        let state = first.take_unsaved().cloned();
+        let (mut active, _) = ActiveSchedule::new(every(60_000), state, records, at(2)).unwrap();
+        assert!(active.is_unsaved(), "the next leader must know it too");
+        let mut requested = every(60_000);
+        requested.triggers.push(Trigger {
+            id: "once".to_owned(),
+            accepted_at: None,
+        });
+        active.update(requested, at(3)).unwrap();
+        assert_eq!(claims(&mut active, 3), [""; 0]);
+    }
 }
