@@ -1,5 +1,6 @@
 //! Texts that all parts read or write in the same way, such as cron expressions and durations.
 
+pub(crate) mod cause_id;
 pub mod cron;
 pub mod digest;
 pub mod duration;

@@ -74,7 +74,12 @@ async fn each_cause_of_the_whole_set_is_counted_and_a_request_covers_only_its_jo
     );
     for cause in &causes {
         assert_eq!(
-            list(&agent, &[("match", &cause.error)]).await.total,
+            list(
+                &agent,
+                &[("match", cause.pattern.as_ref().unwrap().as_str())]
+            )
+            .await
+            .total,
             cause.jobs
         );
     }
@@ -102,6 +107,33 @@ async fn each_cause_of_the_whole_set_is_counted_and_a_request_covers_only_its_jo
     );
     assert_eq!(list(&agent, &[]).await.total, 6_000);
     assert_eq!(list(&agent, &[("match", "ETIMEDOUT")]).await.total, 6_000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_removal_of_a_cause_leaves_the_jobs_whose_error_only_contains_it() {
+    let server = Redis::start();
+    let failures = [
+        ("-", "order #: Request failed with status code 503", 12),
+        ("-", "order #: Request failed", 5),
+        ("acme", "order #: Request failed", 3),
+        ("acme", "order #: Request failed with status code 404", 2),
+    ];
+    let (stage, agent) = start(&server, &failures).await;
+    let causes = list(&agent, &[]).await.causes.unwrap().rows;
+    let counts: Vec<_> = causes.iter().map(|cause| cause.jobs).collect();
+    assert_eq!(counts, [12, 8, 2]);
+
+    let jobs = json!({"queue": QUEUE, "match": causes[1].pattern});
+    stage.files.edit(|file| {
+        file["queues"]["moreRequests"] =
+            json!([{"action": "Remove", "jobs": jobs, "until": "1970-01-01T00:00:01Z"}]);
+    });
+    let status = agent
+        .until("the receipt", |status| !status.job_receipts.is_empty())
+        .await;
+    assert_eq!(status.job_receipts[0].count, 8);
+    let left = list(&agent, &[]).await.causes.unwrap().rows;
+    assert_eq!(left, [causes[0].clone(), causes[2].clone()]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

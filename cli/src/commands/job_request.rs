@@ -17,9 +17,9 @@ use crate::exit_code::Failure;
 use crate::format::number;
 use crate::leader_wait::{MAX_WAIT, POLL_INTERVAL, warn_if_operator_is_down};
 use crate::model::app::App;
-use crate::model::failed_jobs::has_stalled_job;
+use crate::model::failed_jobs::{has_stalled_job, request_until};
 use crate::model::history::check_name;
-use crate::model::jobs::{only_job, request_time, why_not_failed};
+use crate::model::jobs::{only_job, why_not_failed};
 use crate::terminal;
 use crate::user_request::UserRequest;
 
@@ -34,7 +34,7 @@ pub struct JobRequestArgs {
     /// All failed jobs of the queue that Redis keeps
     #[arg(long, conflicts_with = "one_job")]
     all: bool,
-    /// Of all, only those whose error has this text, or with this name. * stands for any text
+    /// Of all, only those whose error has this text, or with this name, or of a listed cause:ID. * stands for any text
     #[arg(
         long = "match",
         value_name = "TEXT",
@@ -102,9 +102,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
 
     let list = cluster_args.command(&format!("queues {} --failed", terminal::quoted(&queue)));
     let failed = read_selected(&cluster, &app, &jobs, &list).await?;
-    // The request covers failures up to this time. So it leaves a job alone that fails later, or again.
-    let newest = failed.jobs.iter().map(|job| job.failure.at).max();
-    let until = request_time(newest.unwrap_or_default(), jiff::Timestamp::now());
+    let until = request_until(&failed, jiff::Timestamp::now()).map_err(|why| anyhow!(why))?;
     let request = JobRequest::new(action, jobs, until, &cluster.user().await);
     announce(verb, &request.jobs, &failed).await?;
     cluster

@@ -31,7 +31,7 @@ pub struct QueuesArgs {
     /// List the last failed jobs of that queue, and count the causes of all
     #[arg(long, requires = "name")]
     failed: bool,
-    /// Only failed jobs whose error has this text, or with this name. * stands for any text
+    /// Only failed jobs whose error has this text, or with this name, or of a listed cause:ID. * stands for any text
     #[arg(
         long = "match",
         value_name = "TEXT",

@@ -3,8 +3,9 @@
 use cabloy_crds::job_causes::Cause;
 use cabloy_crds::queue_report::{FailedJobs, QueueCounts};
 use cabloy_crds::texts::{Texts, fill};
+use jiff::Timestamp;
 
-use super::jobs::named_tenant;
+use super::jobs::{named_tenant, request_time};
 use crate::format::number;
 
 /// Number of jobs from which on the views count them by error.
@@ -34,6 +35,22 @@ pub fn error_counts(failed: &FailedJobs, texts: &Texts) -> Option<ErrorCounts> {
         title: fill(title, &[&causes.sampled, &number(failed.total)]),
         rows: causes.rows.clone(),
     })
+}
+
+/// Returns the time of the request for exactly the jobs that the first page of a list counts. It leaves a job alone
+/// that fails later, or again.
+///
+/// # Errors
+/// Such a request would cover more jobs than `total`.
+pub fn request_until(failed: &FailedJobs, now: Timestamp) -> Result<Timestamp, &'static str> {
+    if failed.uncounted {
+        return Err(
+            "the search has not read the jobs of all tenants in time, so the number of jobs is \
+             unknown: select one tenant",
+        );
+    }
+    let newest = failed.jobs.iter().map(|job| job.failure.at).max();
+    Ok(request_time(newest.unwrap_or_default(), now))
 }
 
 /// Says why a queue with a failure in the last hour has no failed job.
@@ -93,6 +110,16 @@ mod tests {
             );
         }
         assert_eq!(error_counts(&failed_jobs(["a".to_owned()]), &EN), None);
+    }
+
+    #[test]
+    fn a_request_ends_with_the_newest_counted_job_and_needs_their_number() {
+        let mut failed = failed_jobs(["no ink".to_owned()]);
+        let until = request_until(&failed, Timestamp::now()).unwrap();
+        let newest = failed.jobs[0].failure.at;
+        assert_eq!(until.as_millisecond(), newest.as_millisecond());
+        failed.uncounted = true;
+        assert!(request_until(&failed, Timestamp::now()).is_err());
     }
 
     #[test]

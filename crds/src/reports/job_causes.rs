@@ -1,13 +1,16 @@
 //! Counts failed jobs by their cause.
 //!
 //! The newest failures often hide older ones with another cause, and a person who sees one cause removes all jobs. So
-//! the count reads a sample of the whole set. Each cause is a pattern, which selects its jobs.
+//! the count reads a sample of the whole set. Each cause has a pattern, which selects its jobs and no others.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::foreign_text::ForeignText;
+use crate::job_pattern::JobPattern;
+use crate::syntax::cause_id::{CauseId, KeptValues, Words};
 
 /// Maximum number of jobs in a sample. It has each cause of 1 % of the jobs that failed in a row.
 pub const SAMPLE_SIZE: u64 = 200;
@@ -15,14 +18,8 @@ pub const SAMPLE_SIZE: u64 = 200;
 /// Number of different errors up to which each keeps its own row.
 const FEW_ERRORS: usize = 5;
 
-/// An error is frequent if at least one of this many jobs has it.
-const FREQUENT: u64 = 20;
-
 /// Maximum number of causes in a report.
 const MAX_CAUSES: usize = 10;
-
-/// Number of characters that an outline keeps of each end.
-const OUTLINE: usize = 30;
 
 /// Jobs by their cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,37 +37,36 @@ pub struct Cause {
     pub error: ForeignText,
     /// Their number.
     pub jobs: u64,
+    /// Pattern that selects exactly them. An agent of 0.6.0 gives none.
+    #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
+    pub pattern: Option<JobPattern>,
 }
 
 impl Causes {
     /// Counts the errors in a sample of `total` jobs.
     #[must_use]
     pub fn of(sample: &[ForeignText], total: u64) -> Self {
-        let mut rows = count_by(sample, str::to_owned);
-        // Errors often name an order or an address, although they have one cause. But an error that many jobs have to
-        // the letter keeps its row: its number may be a status, such as 404 beside 503.
-        if rows.len() > FEW_ERRORS {
-            let frequent = (sample.len() as u64).div_ceil(FREQUENT).max(2);
-            // Errors with a gap may only look equal.
-            rows.retain(|cause| cause.jobs >= frequent && !cause.error.contains('…'));
-            let rare: Vec<_> = sample
-                .iter()
-                .filter(|error| rows.iter().all(|cause| cause.error != **error))
-                .cloned()
-                .collect();
-            let mut similar = count_by(&rare, without_values);
-            // An SQL statement has names too.
-            if similar.len() > MAX_CAUSES {
-                similar = count_by(&rare, outline);
-            }
-            rows.extend(similar);
-            rows.sort_by_key(|cause| Reverse(cause.jobs));
+        Self::among(None, sample, total)
+    }
+
+    /// Does the same for the jobs that `filter` has selected. The pattern of each row keeps its text.
+    #[must_use]
+    pub fn among(filter: Option<&JobPattern>, sample: &[ForeignText], total: u64) -> Self {
+        let mut counts = BTreeMap::<_, u64>::new();
+        for (id, error) in causes_of(sample) {
+            *counts.entry((error, id)).or_default() += 1;
         }
-        rows.truncate(MAX_CAUSES);
         let sampled = sample.len() as u64;
-        for cause in &mut rows {
-            cause.jobs = (cause.jobs * total + sampled / 2) / sampled;
-        }
+        let mut rows: Vec<_> = counts
+            .into_iter()
+            .map(|((error, id), jobs)| Cause {
+                error: ForeignText::new(&error),
+                jobs: (jobs * total + sampled / 2) / sampled,
+                pattern: JobPattern::of_cause(id, filter.and_then(JobPattern::text)),
+            })
+            .collect();
+        rows.sort_by_key(|cause| Reverse(cause.jobs));
+        rows.truncate(MAX_CAUSES);
         Self { sampled, rows }
     }
 }
@@ -86,85 +82,71 @@ pub fn sample_ranks(total: u64) -> impl Iterator<Item = u64> {
     })
 }
 
-/// Counts the errors that have the same pattern. A row has the error itself, unless its errors differ.
-fn count_by(errors: &[ForeignText], pattern_of: impl Fn(&str) -> String) -> Vec<Cause> {
-    let mut sorted: Vec<_> = errors
-        .iter()
-        .map(|error| (pattern_of(error), error))
-        .collect();
-    sorted.sort();
-    let mut rows: Vec<_> = sorted
-        .chunk_by(|one, other| one.0 == other.0)
-        .map(|group| {
-            let (pattern, error) = &group[0];
-            let are_equal = group.iter().all(|(_, other)| other == error);
-            Cause {
-                error: if are_equal {
-                    (*error).clone()
-                } else {
-                    ForeignText::new(pattern)
-                },
-                jobs: group.len() as u64,
-            }
-        })
-        .collect();
-    rows.sort_by_key(|cause| Reverse(cause.jobs));
-    rows
-}
-
-/// Replaces each word that has a digit or an `@` by `*`.
-fn without_values(error: &str) -> String {
-    let is_value = |word: &str| word.contains(|char: char| char.is_ascii_digit() || char == '@');
-    // Chinese has no spaces, so only ASCII forms a word.
-    let chars: Vec<_> = error.chars().collect();
-    // A code such as `ORDER_7_REJECTED` has several words.
-    let is_in_word =
-        |char: &char| char.is_ascii_graphic() && (*char != '_' || error.contains([' ', '@']));
-    chars
-        .chunk_by(|one, other| is_in_word(one) == is_in_word(other))
-        .map(String::from_iter)
-        .map(|word| {
-            if is_value(&word) {
-                "*".to_owned()
-            } else {
-                word
-            }
-        })
-        .collect()
-}
-
-/// Keeps only the two ends of a long error, without values.
-fn outline(error: &str) -> String {
-    let chars: Vec<_> = without_values(error).chars().collect();
-    if chars.len() <= 2 * OUTLINE {
-        return String::from_iter(chars);
+/// Returns the cause of each error, in any order.
+///
+/// A group of errors is either one cause, or it is divided as a whole. So no cause contains another one.
+fn causes_of(sample: &[ForeignText]) -> Vec<(CauseId, String)> {
+    let errors = sample.iter().map(|error| Words::of(error));
+    if BTreeSet::from_iter(sample).len() <= FEW_ERRORS {
+        return errors.map(|error| error.cause(KeptValues::MAX)).collect();
     }
-    let [start, end] = [&chars[..OUTLINE], &chars[chars.len() - OUTLINE..]].map(String::from_iter);
-    format!("{} * {}", start.trim_end(), end.trim_start())
+
+    let mut outlines = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
+    for error in errors {
+        let templates = outlines.entry(error.outline()).or_default();
+        templates.entry(error.template()).or_default().push(error);
+    }
+    let mut causes = Vec::new();
+    for (outline, templates) in outlines {
+        // An SQL statement has names too, so each may have its own template.
+        if templates.len() > FEW_ERRORS {
+            causes.extend(templates.values().flatten().map(|_| outline.clone()));
+            continue;
+        }
+        for errors in templates.values() {
+            let kept = recurring_values(errors);
+            causes.extend(errors.iter().map(|error| error.cause(kept)));
+        }
+    }
+    causes
+}
+
+/// Returns the places in which errors of one template have a few values again and again. These are codes or servers,
+/// which tell causes apart. An order or an address does not.
+fn recurring_values(errors: &[Words]) -> KeptValues {
+    let mut kept = 0;
+    for place in 0..KeptValues::BITS as usize {
+        let values: BTreeSet<_> = errors
+            .iter()
+            .filter_map(|error| error.values().nth(place))
+            .collect();
+        if (1..=MAX_CAUSES.min(errors.len() / 2)).contains(&values.len()) {
+            kept |= 1 << place;
+        }
+    }
+    kept
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::job_pattern::{JobPattern, SearchedError};
 
-    /// Counts 10,000 jobs, and checks that each cause selects as many of them as it says.
+    /// Counts 10,000 jobs, and checks that each cause selects as many of them as it says, and none of another cause.
     fn counted(error_of: impl Fn(u64) -> String) -> Vec<String> {
         let sample: Vec<_> = sample_ranks(10_000)
             .map(|job| ForeignText::line(&error_of(job)))
             .collect();
-        let errors: Vec<_> = (0..10_000)
-            .step_by(7)
-            .map(|job| SearchedError::line(&error_of(job)))
-            .collect();
         let causes = Causes::of(&sample, 10_000);
+        let mut taken = BTreeSet::new();
         for cause in &causes.rows {
-            let pattern: JobPattern = cause.error.parse().unwrap();
-            let selected = errors
-                .iter()
-                .filter(|error| pattern.matches(&ForeignText::default(), error))
-                .count();
-            assert!(cause.jobs.abs_diff(7 * selected as u64) < 500, "{cause:?}");
+            let pattern = cause.pattern.as_ref().unwrap();
+            let selected: Vec<_> = (0..10_000)
+                .step_by(7)
+                .filter(|job| pattern.matches("", &error_of(*job)))
+                .collect();
+            let estimate = 7 * selected.len() as u64;
+            assert!(cause.jobs.abs_diff(estimate) < 500, "{cause:?}");
+            assert!(selected.iter().all(|job| taken.insert(*job)), "{cause:?}");
         }
         causes
             .rows
@@ -210,6 +192,52 @@ mod tests {
             causes,
             ["status code 503", "status code 404", "ORDER_*_REJECTED"]
         );
+    }
+
+    #[test]
+    fn a_cause_does_not_select_a_longer_error_that_contains_it() {
+        let causes = counted(|job| match job {
+            ..6_000 => "Request failed with status code 503".to_owned(),
+            6_000..9_000 => "Request failed".to_owned(),
+            _ => String::new(),
+        });
+        assert_eq!(causes[1..], ["Request failed", ""]);
+    }
+
+    #[test]
+    fn codes_tell_causes_apart_although_each_error_names_its_order() {
+        for (words, codes) in [("status code", [503, 404]), ("errno", [1213, 1062])] {
+            let causes = counted(|job| {
+                let code = codes[usize::from(job % 3 == 0)];
+                format!("order {job}: failed with {words} {code}")
+            });
+            let expected = codes.map(|code| format!("order * failed with {words} {code}"));
+            assert_eq!(causes, expected);
+        }
+    }
+
+    #[test]
+    fn a_status_in_the_middle_of_long_errors_with_names_tells_them_apart() {
+        let causes = counted(|job| {
+            let name = "i".repeat(usize::try_from(job % 37).unwrap());
+            let status = if job < 7_000 { 503 } else { 404 };
+            format!(
+                "the invoice could not be sent to Me{name}: HTTP {status} from the gateway of the \
+                 mail provider"
+            )
+        });
+        assert_eq!(causes.len(), 2);
+        assert!(causes[1].contains(" * 404 * "), "{causes:?}");
+    }
+
+    #[test]
+    fn a_cause_in_a_filtered_list_keeps_the_filter_and_quotes_no_error() {
+        let filter = "send".parse().ok();
+        let causes = Causes::among(filter.as_ref(), &["no ink".into()], 1);
+        let pattern = causes.rows[0].pattern.as_ref().unwrap();
+        assert!(pattern.matches("send", "no ink"));
+        assert!(!pattern.matches("print", "no ink") && !pattern.matches("send", "no ink left"));
+        assert!(!pattern.as_str().contains("ink"), "{pattern}");
     }
 
     #[test]

@@ -175,6 +175,9 @@ pub struct FailedJobs {
     /// Reason why there may be more jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Whether `total` lacks jobs that failed before the newest listed one, because a search has run out of time.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub uncounted: bool,
     /// Errors of all selected jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub causes: Option<Causes>,

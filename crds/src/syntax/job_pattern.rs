@@ -1,5 +1,9 @@
 //! Text that selects failed jobs by their cause, as in `cabloy retry mails --all --match ETIMEDOUT`.
 //!
+//! A text also selects each longer error that contains it. So a row of causes has an id, and `cause:<id>` selects
+//! exactly its jobs. A text may follow the id, and then a job needs both. An agent of 0.6.0 searches the errors for the
+//! id too, and so it selects no job.
+//!
 //! The agent's port needs no password, and a search answers yes or no. So a pattern sees only what a list may show:
 //! the name of a job, and its error after the filter for secrets. It never sees the data.
 
@@ -8,6 +12,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use super::cause_id::CauseId;
 use super::foreign_text::ForeignText;
 
 /// Maximum length of a pattern, in bytes.
@@ -16,13 +21,19 @@ const MAX_LENGTH: usize = 1_024;
 /// Characters that stand for any text. So a pattern may be an error as a view prints it, with its gaps.
 const WILDCARDS: [char; 2] = ['*', '…'];
 
-/// As much of an error as a search reads.
-pub type SearchedError = ForeignText<4_096>;
+/// Start of a pattern with the id of a cause.
+const CAUSE: &str = "cause:";
 
-/// A part of an error, or the whole name of a job.
+/// As much of an error as a search reads.
+type SearchedError = ForeignText<4_096>;
+
+/// A part of an error, the whole name of a job, or a cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String")]
-pub struct JobPattern(String);
+#[serde(try_from = "String", into = "String")]
+pub struct JobPattern {
+    written: String,
+    cause: Option<CauseId>,
+}
 
 /// Reason why a text is no pattern.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,17 +47,52 @@ pub enum PatternError {
 }
 
 impl JobPattern {
-    /// Returns whether this selects a job. A name must be equal, because Vona's random names contain any number.
-    #[must_use]
-    pub fn matches(&self, name: &ForeignText, error: &SearchedError) -> bool {
-        let rest = parts(&self.0).try_fold(&**error, |rest, part| Some(rest.split_once(part)?.1));
-        *name == self.0 || rest.is_some()
+    /// Returns the pattern for the jobs that have a cause and also `text`. `None` if it is too long.
+    pub(crate) fn of_cause(cause: CauseId, text: Option<&str>) -> Option<Self> {
+        let written = match text {
+            Some(text) => format!("{CAUSE}{cause} {text}"),
+            None => format!("{CAUSE}{cause}"),
+        };
+        written.parse().ok()
     }
 
-    /// Returns the text.
+    /// Returns whether this selects a job, by its unfiltered name and error. A name must be equal, because Vona's
+    /// random names contain any number.
+    #[must_use]
+    pub fn matches(&self, name: &str, error: &str) -> bool {
+        if let Some(cause) = self.cause
+            && !cause.covers(&ForeignText::line(error))
+        {
+            return false;
+        }
+        let Some(text) = self.text() else {
+            return true;
+        };
+        let name: ForeignText = ForeignText::line(name);
+        let error = SearchedError::line(error);
+        let rest = parts(text).try_fold(&*error, |rest, part| Some(rest.split_once(part)?.1));
+        name == text || rest.is_some()
+    }
+
+    /// Returns whether it has the id of a cause.
+    #[must_use]
+    pub fn has_cause(&self) -> bool {
+        self.cause.is_some()
+    }
+
+    /// Returns the text to search for, without the id of a cause.
+    #[must_use]
+    pub fn text(&self) -> Option<&str> {
+        match self.cause {
+            Some(_) => Some(self.written.split_once(' ')?.1),
+            None => Some(&self.written),
+        }
+    }
+
+    /// Returns the whole pattern.
     #[must_use]
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.written
     }
 }
 
@@ -67,7 +113,11 @@ impl FromStr for JobPattern {
         } else if text.len() > MAX_LENGTH {
             Err(PatternError::TooLong)
         } else {
-            Ok(Self(text.to_owned()))
+            let first_word = text.split(' ').next().unwrap_or_default();
+            Ok(Self {
+                written: text.to_owned(),
+                cause: first_word.strip_prefix(CAUSE).and_then(CauseId::parse),
+            })
         }
     }
 }
@@ -80,9 +130,15 @@ impl TryFrom<String> for JobPattern {
     }
 }
 
+impl From<JobPattern> for String {
+    fn from(pattern: JobPattern) -> Self {
+        pattern.written
+    }
+}
+
 impl fmt::Display for JobPattern {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
+        formatter.write_str(&self.written)
     }
 }
 
@@ -92,8 +148,8 @@ mod tests {
 
     #[test]
     fn a_pattern_is_a_part_of_the_filtered_error_or_the_whole_name() {
-        let name = "6fbf4010-send".into();
-        let error = SearchedError::line("GET https://api?key=s3cret:\n connect ETIMEDOUT 10.0.0.9");
+        let name = "6fbf4010-send";
+        let error = "GET https://api?key=s3cret:\n connect ETIMEDOUT 10.0.0.9";
         for (pattern, matches) in [
             ("ETIMEDOUT", true),
             ("etimedout", false),
@@ -104,9 +160,12 @@ mod tests {
             ("key=s", false),
             ("6fbf4010-send", true),
             ("401", false),
+            ("cause:0123456789abcdef", false),
+            ("cause:0123456789abcdef ETIMEDOUT", false),
+            ("cause:0123", false),
         ] {
             let parsed: JobPattern = pattern.parse().unwrap();
-            assert_eq!(parsed.matches(&name, &error), matches, "{pattern}");
+            assert_eq!(parsed.matches(name, error), matches, "{pattern}");
         }
     }
 

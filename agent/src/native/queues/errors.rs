@@ -6,7 +6,7 @@
 use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::job_pattern::{JobPattern, SearchedError};
+use cabloy_crds::job_pattern::JobPattern;
 use redis::{RedisResult, Script};
 
 use crate::bullmq::events::MAX_TEXT;
@@ -37,10 +37,7 @@ impl Failure {
     }
 
     pub(super) fn matches(&self, pattern: &JobPattern) -> bool {
-        pattern.matches(
-            &ForeignText::line(&self.name),
-            &SearchedError::line(&self.error),
-        )
+        pattern.matches(&self.name, &self.error)
     }
 }
 

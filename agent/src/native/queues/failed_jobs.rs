@@ -115,7 +115,8 @@ async fn read_page(
         problem: selection.is_partial.then(|| {
             "the search has run out of time, and has read only the oldest jobs".to_owned()
         }),
-        causes: Some(Causes::of(&selection.sample, selection.total)),
+        uncounted: selection.is_partial && queues.len() > 1,
+        causes: Some(Causes::among(pattern, &selection.sample, selection.total)),
         next,
     })
 }

@@ -51,10 +51,10 @@ fn list(jobs: &JobSelector, failed: &FailedJobs, zone: &TimeZone, args: &Cluster
             .rows
             .iter()
             .map(|cause| {
-                vec![
-                    format!("{:>7}", number(cause.jobs)),
-                    cause.error.to_string(),
-                ]
+                let mut row = vec![format!("{:>7}", number(cause.jobs))];
+                row.extend(cause.pattern.iter().map(|pattern| quoted(pattern.as_str())));
+                row.push(cause.error.to_string());
+                row
             })
             .collect();
         let _ = writeln!(text, "{}:\n{}", counts.title, table(&rows));
@@ -79,8 +79,10 @@ fn list(jobs: &JobSelector, failed: &FailedJobs, zone: &TimeZone, args: &Cluster
         let _ = writeln!(text, "Remove these with: {}", command("remove", " --all"));
         return text;
     }
-    if let Some([first, _, ..]) = counts.as_ref().map(|counts| &counts.rows[..]) {
-        let options = format!(" --failed --match={}", quoted(&first.error));
+    if let Some([first, _, ..]) = counts.as_ref().map(|counts| &counts.rows[..])
+        && let Some(pattern) = &first.pattern
+    {
+        let options = format!(" --failed --match={}", quoted(pattern.as_str()));
         let _ = writeln!(text, "List one cause with: {}", command("queues", &options));
     }
     let _ = writeln!(text, "Show one with: {} JOB", command("queues", ""));
