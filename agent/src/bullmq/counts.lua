@@ -1,6 +1,7 @@
 -- Counts the jobs of queues of BullMQ 2 to 6. It only reads, so it also works on a full server. One queue is read at
 -- one moment, so a job that changes its state is counted once.
--- ARGV: for each queue, the start of its keys, and 1 if its events are read. Returns one JSON object for each.
+-- ARGV: for each queue, the start of its keys, and 1 if its events are read. Returns one JSON object for each,
+-- or only for the first ones if their events are large.
 ---@diagnostic disable: undefined-global
 local clock = redis.call('TIME')
 local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
@@ -73,6 +74,11 @@ end
 local MAX_REASON = 1024
 local HOUR = 3600000
 
+-- A script blocks all other clients, so it starts no further queue after it has read this many bytes of events. Each
+-- queue may read as many, so that its counts do not depend on the others.
+local BUDGET = 1000000
+local spent_by_all = 0
+
 --- Returns the last events of the past hour, the newest first, and whether these are all. Nil: they may not be read.
 local function read_events(root)
   local all, last, spent = {}, '+', 0
@@ -85,13 +91,13 @@ local function read_events(root)
         local fields = {at = tonumber(string.match(event[1], '^%d+'))}
         for index = 1, #event[2], 2 do
           fields[event[2][index]] = event[2][index + 1]
-          spent = spent + #event[2][index + 1]
+          spent, spent_by_all = spent + #event[2][index + 1], spent_by_all + #event[2][index + 1]
         end
         all[#all + 1] = fields
       end
     end
     if #events < 5 then return all, true end
-    if spent > 1000000 then break end
+    if spent > BUDGET then break end
     last = events[#events][1]
   end
   return all, false
@@ -262,5 +268,6 @@ end
 local all = {}
 for index = 1, #ARGV, 2 do
     all[#all + 1] = count(ARGV[index], ARGV[index + 1] == '1')
+    if spent_by_all > BUDGET then break end
 end
 return all

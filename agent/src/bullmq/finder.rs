@@ -1,8 +1,7 @@
 //! Finds the queues of an app. `BullMQ` has no list of them, so the finder reads the [`registry`] that the pods fill.
 //! It also scans all keys, a part in each poll, at the `pace` that the registry allows.
 //!
-//! By itself, the finder is limited only by the agent's memory. The limit of 2,000 counted queues is in
-//! `native/queues/count_limit.rs`.
+//! The number of queues is limited only by the agent's memory.
 
 mod pace;
 
@@ -33,8 +32,8 @@ const PARTS: [&str; 5] = ["events", "wait", "paused", "delayed", "repeat"];
 pub struct QueueFinder {
     filter: Filter,
     pattern: String,
-    /// Maximum number of names. With a limit, each complete search drops the queues that are gone.
-    limit: Option<usize>,
+    /// Whether each complete search drops the queues that are gone.
+    drops_gone: bool,
     names: BTreeSet<String>,
     /// Queues that the current search through all keys has found.
     found: BTreeSet<String>,
@@ -45,7 +44,7 @@ pub struct QueueFinder {
 impl QueueFinder {
     /// Searches for all queues with this prefix.
     #[must_use]
-    pub fn of_all(prefix: &str, limit: Option<usize>) -> Self {
+    pub fn of_all(prefix: &str) -> Self {
         // Each added job raises `id`. `BullMQ` 2 writes `meta` only for a `Queue` object. A Redis pattern has no
         // alternatives, so `[im][de]*` matches both, and `suffixes` sorts out the rest.
         Self {
@@ -55,8 +54,16 @@ impl QueueFinder {
                 suffixes: &[":id", ":meta"],
             },
             pattern: escape(prefix) + ":*:[im][de]*",
-            limit,
             ..Self::default()
+        }
+    }
+
+    /// Lets each complete search drop the queues that are gone.
+    #[must_use]
+    pub fn dropping_gone(self) -> Self {
+        Self {
+            drops_gone: true,
+            ..self
         }
     }
 
@@ -72,7 +79,7 @@ impl QueueFinder {
             },
             pattern: format!("{prefix}:*{queue}:meta"),
             names: [format!("-{queue}")].into(),
-            ..Self::of_all(prefix, None)
+            ..Self::of_all(prefix)
         }
     }
 
@@ -149,15 +156,20 @@ impl QueueFinder {
         connection: &mut Connection,
         names: Vec<String>,
     ) -> RedisResult<Vec<String>> {
-        if names.is_empty() {
-            return Ok(names);
+        let keys = |name: &String| -> Vec<_> {
+            let suffixes = self.filter.suffixes.iter();
+            suffixes
+                .map(|suffix| format!("{}{name}{suffix}", self.filter.root))
+                .collect()
+        };
+        // Usually none exists, and one command shows that for all tenants.
+        let all_keys: Vec<_> = names.iter().flat_map(keys).collect();
+        if all_keys.is_empty() || connection.exists::<_, usize>(all_keys).await? == 0 {
+            return Ok(Vec::new());
         }
         let mut checks = redis::pipe();
         for name in &names {
-            checks.cmd("EXISTS");
-            for suffix in self.filter.suffixes {
-                checks.arg(format!("{}{name}{suffix}", self.filter.root));
-            }
+            checks.exists(keys(name));
         }
         let key_counts: Vec<usize> = checks.query_async(connection).await?;
 
@@ -184,21 +196,15 @@ impl QueueFinder {
         if registered.is_scanned {
             self.pace.is_complete = true;
             // The registry shows which queues are gone much sooner than its slow scan.
-            if self.limit.is_some() {
+            if self.drops_gone {
                 self.names.clear();
                 self.found.clear();
             }
         }
         for name in &registered.names {
-            if !self.has_reached_limit() {
-                self.insert(name)?;
-            }
+            self.insert(name)?;
         }
         Ok(())
-    }
-
-    fn has_reached_limit(&self) -> bool {
-        self.limit.is_some_and(|limit| self.found.len() >= limit)
     }
 
     /// Reads the next keys, and returns whether they were the last. After an error, the same step is next.
@@ -209,9 +215,6 @@ impl QueueFinder {
             let Some(name) = self.queue_name(&key) else {
                 continue;
             };
-            if self.has_reached_limit() {
-                continue;
-            }
             if name.contains(':') && !self.is_queue(connection, name).await? {
                 continue;
             }
@@ -223,7 +226,7 @@ impl QueueFinder {
             if !self.is_complete() {
                 tracing::debug!(self.pattern, queues = self.found.len(), "found all queues");
             }
-            if self.limit.is_some() {
+            if self.drops_gone {
                 self.names = std::mem::take(&mut self.found);
             }
         }

@@ -12,9 +12,10 @@ use redis::{RedisError, RedisResult};
 use serde::Deserialize;
 
 use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 /// Maximum number of queues in one call. A long script blocks all other clients.
-const QUEUES_PER_CALL: usize = 50;
+const QUEUES_PER_CALL: usize = 25;
 
 static SCRIPT: LazyLock<redis::Script> = LazyLock::new(|| {
     redis::Script::new(concat!(
@@ -53,18 +54,28 @@ pub struct Counted {
 /// # Errors
 /// Returns an error if the Redis server does not answer, or answers with an error.
 pub async fn count(
-    connection: &mut Connection,
+    connection: &Connection,
     prefix: &str,
     names: &[&str],
     reads_events: impl Fn(&str) -> bool,
 ) -> RedisResult<Vec<Counted>> {
-    let mut all = Vec::with_capacity(names.len());
-    for names in names.chunks(QUEUES_PER_CALL) {
-        let queues: Vec<_> = names
-            .iter()
-            .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
-            .collect();
-        let texts: Vec<Vec<u8>> = SCRIPT.arg(queues).invoke_async(connection).await?;
+    let queues: Vec<_> = names
+        .iter()
+        .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
+        .collect();
+    let parts = side_by_side::all(connection, queues.chunks(QUEUES_PER_CALL), count_part);
+    Ok(parts.await?.into_iter().flatten().collect())
+}
+
+async fn count_part(
+    mut connection: Connection,
+    queues: &[(String, bool)],
+) -> RedisResult<Vec<Counted>> {
+    let mut all = Vec::with_capacity(queues.len());
+    // The script ends early after large events, but not before its first queue.
+    while all.len() < queues.len() {
+        let call = SCRIPT.arg(&queues[all.len()..]);
+        let texts: Vec<Vec<u8>> = call.invoke_async(&mut connection).await?;
         for text in texts {
             all.push(parse(&text)?);
         }

@@ -4,9 +4,11 @@
 
 use std::sync::LazyLock;
 
-use redis::{RedisResult, Script};
+use redis::{AsyncCommands as _, RedisResult, Script};
+use tokio::sync::Semaphore;
 
 use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 /// Maximum number of jobs that one command removes.
 const BATCH: usize = 500;
@@ -20,6 +22,27 @@ static SCRIPT: LazyLock<Script> = LazyLock::new(|| {
         include_str!("trim.lua")
     ))
 });
+
+/// Does [`trim`] for many sets, each with its `root`, `state` and `keep`. Returns the number of all removed jobs.
+pub(crate) async fn trim_all(
+    connection: &Connection,
+    sets: Vec<(String, &str, u32)>,
+) -> RedisResult<u64> {
+    let in_flight = &Semaphore::new(BATCH);
+    let removed = side_by_side::all(connection, sets, |mut connection, set| async move {
+        let (root, state, keep) = set;
+        let jobs: usize = connection.zcard(format!("{root}{state}")).await?;
+        let surplus = jobs.saturating_sub(keep as usize).min(BATCH);
+        if surplus == 0 {
+            return Ok(0);
+        }
+        // Redis runs the scripts that arrive together without a pause, so together they have only one batch.
+        let surplus = u32::try_from(surplus).unwrap_or_default();
+        let _permits = in_flight.acquire_many(surplus).await;
+        trim(&mut connection, &root, state, keep).await
+    });
+    Ok(removed.await?.into_iter().sum())
+}
 
 /// Removes the oldest jobs in the set `state` beyond `keep`, and returns their number. `root` is the start of the
 /// queue's keys. Failed jobs of unfinished flows stay.

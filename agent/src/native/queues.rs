@@ -1,8 +1,8 @@
 //! Counts the jobs in the app's queues, for people and for autoscalers.
 //!
 //! `BullMQ` has no list of its queues. So the leader searches for them (`watch`), and keeps their names in a hash
-//! beside them (`store`). Any agent counts the queues in that hash, up to the `count_limit` of 2,000, and answers
-//! `/queues` (`endpoint`). `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs, and
+//! beside them (`store`). Any agent answers `/queues` (`endpoint`): it counts the queues with a name, or all up to the
+//! `count_limit` of 2,000. `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs, and
 //! `jobs` the others. [`job_data`] reads the data of one, and `job_requests` retries, removes or cancels them.
 //! A request that names a queue does not wait for the search: the agent checks the keys of its `candidates`.
 
@@ -45,6 +45,9 @@ pub(crate) enum CountError {
     NotSearched,
     #[error("only {MAX_COUNTED_QUEUES} queues are counted")]
     TooMany,
+    /// The leader's search has reached the limit of its memory, with this error.
+    #[error("some queues are unknown: {0}")]
+    Incomplete(String),
 }
 
 /// Returns the text for `/queues` and `/status`. Unlike that of the guard, it names no address.

@@ -59,6 +59,7 @@ mod spread;
 mod startup_releases;
 mod startup_tasks;
 mod targets;
+mod tenants;
 mod timing;
 mod tls;
 mod traces;

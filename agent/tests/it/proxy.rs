@@ -1,6 +1,7 @@
 //! A stable address for a changing server, like a Service or the primary endpoint of a managed Redis.
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,7 +16,15 @@ use tokio::time::{Instant, sleep_until};
 pub struct Proxy {
     addr: SocketAddr,
     target: Arc<Mutex<Vec<SocketAddr>>>,
+    trips: Arc<Trips>,
     _tasks: JoinSet<()>,
+}
+
+/// Logical clocks of both sides. Data carries the clock of its sender, so requests that travel together count once.
+#[derive(Default)]
+struct Trips {
+    clients: AtomicU64,
+    server: AtomicU64,
 }
 
 impl Proxy {
@@ -25,16 +34,28 @@ impl Proxy {
         let addr = listener.local_addr().unwrap();
         let target = Arc::new(Mutex::new(vec![target]));
         let mut tasks = JoinSet::new();
-        tasks.spawn(accept(listener, Arc::clone(&target), latency / 2));
+        let trips = Arc::default();
+        tasks.spawn(accept(
+            listener,
+            Arc::clone(&target),
+            latency / 2,
+            Arc::clone(&trips),
+        ));
         Self {
             addr,
             target,
+            trips,
             _tasks: tasks,
         }
     }
 
     pub fn addr(&self) -> SocketAddr {
         self.addr
+    }
+
+    /// Returns the length of the longest chain of requests of which each was sent after the reply to the one before.
+    pub fn round_trips(&self) -> u64 {
+        self.trips.clients.load(Ordering::Relaxed) / 2
     }
 
     /// Sends new connections to `target`. Open connections keep their server.
@@ -48,12 +69,18 @@ impl Proxy {
     }
 }
 
-async fn accept(listener: TcpListener, target: Arc<Mutex<Vec<SocketAddr>>>, delay: Duration) {
+async fn accept(
+    listener: TcpListener,
+    target: Arc<Mutex<Vec<SocketAddr>>>,
+    delay: Duration,
+    trips: Arc<Trips>,
+) {
     let mut connections = JoinSet::new();
     loop {
         let (client, _) = listener.accept().await.unwrap();
         target.lock().unwrap().rotate_left(1);
         let target = *target.lock().unwrap().last().unwrap();
+        let trips = Arc::clone(&trips);
         connections.spawn(async move {
             let Ok(server) = TcpStream::connect(target).await else {
                 return;
@@ -61,25 +88,42 @@ async fn accept(listener: TcpListener, target: Arc<Mutex<Vec<SocketAddr>>>, dela
             let (client_read, client_write) = client.into_split();
             let (server_read, server_write) = server.into_split();
             tokio::join!(
-                copy(client_read, server_write, delay),
-                copy(server_read, client_write, delay)
+                copy(
+                    client_read,
+                    server_write,
+                    delay,
+                    [&trips.clients, &trips.server]
+                ),
+                copy(
+                    server_read,
+                    client_write,
+                    delay,
+                    [&trips.server, &trips.clients]
+                )
             );
         });
     }
 }
 
 /// Copies data with a delay, until either side closes.
-async fn copy(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) {
-    let (parts, mut arrived) = mpsc::unbounded_channel::<(Instant, Vec<u8>)>();
+async fn copy(
+    mut from: OwnedReadHalf,
+    mut to: OwnedWriteHalf,
+    delay: Duration,
+    [sender, receiver]: [&AtomicU64; 2],
+) {
+    let (parts, mut arrived) = mpsc::unbounded_channel::<(Instant, u64, Vec<u8>)>();
     let read = async move {
         let mut buffer = vec![0; 64 * 1024];
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
-            let _ = parts.send((Instant::now() + delay, buffer[..length].to_vec()));
+            let clock = sender.load(Ordering::Relaxed);
+            let _ = parts.send((Instant::now() + delay, clock, buffer[..length].to_vec()));
         }
     };
     let write = async {
-        while let Some((at, part)) = arrived.recv().await {
+        while let Some((at, clock, part)) = arrived.recv().await {
             sleep_until(at).await;
+            receiver.fetch_max(clock + 1, Ordering::Relaxed);
             if to.write_all(&part).await.is_err() {
                 return;
             }

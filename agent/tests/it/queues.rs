@@ -351,7 +351,17 @@ async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
                 .any(|problem| problem.reason == ProblemKind::QueuesUnknown)
         })
         .await;
-    refused(&agent, 503, "only 2000 queues").await;
+    wait::until("the limit", SOON, async || {
+        let (_, text) = agent.get("/queues").await;
+        text.contains("only 2000 queues").then_some(()).ok_or(text)
+    })
+    .await;
+    // The limit applies only to a count of all queues.
+    assert_eq!(
+        counted(&agent, "/queues?name=q999", |_| true).await.backlog,
+        1
+    );
+    refused(&agent, 404, "there is no queue").await;
 }
 
 /// Adds the event with which a job of the queue `shop-report.render` of Vona ends.

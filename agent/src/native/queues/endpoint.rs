@@ -1,7 +1,7 @@
 //! Computes the answer to `/queues`, which any agent serves.
 //!
 //! Autoscalers poll it, and remove all workers if it shows no backlog. So the answer is an error if a 0 may be wrong.
-//! All requests share one count for a few seconds, so that they cannot overload Redis.
+//! The requests for a name share one count for a few seconds, so that they cannot overload Redis.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,110 +10,111 @@ use std::time::Duration;
 use cabloy_crds::queue_report::{Keyspace, QueueCounts, QueueReport};
 use http::StatusCode;
 use jiff::Timestamp;
-use tokio::sync::Mutex;
+use parking_lot::Mutex;
+use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
 use super::CountError;
 use super::backlog::{self, Queue, split_name};
-use super::store::{EventsOf, JOBS_ARE_MOVING, QueueStore};
+use super::count_limit::Coverage;
+use super::store::{EventsOf, JOBS_ARE_MOVING, QueueStore, SEARCHED};
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
 
 const CACHE_TTL: Duration = Duration::from_secs(5);
 
-/// Counts of all queues at one time.
+/// Counts of the queues that a request asks for.
 #[derive(Debug)]
-pub(crate) struct AllCounts {
-    /// Whether the app has more queues than are counted.
-    is_truncated: bool,
+pub(crate) struct Counts {
+    coverage: Coverage,
+    is_moving: bool,
     queues: Vec<QueueCounts>,
-    /// Reason why there may be more jobs.
-    problem: Option<String>,
+    /// Names of the app's queues, if one in the request is none of them.
+    known: Option<BTreeSet<String>>,
     keyspace: Option<Keyspace>,
 }
 
-/// What requests have read from Redis since the last count of all listed queues.
+/// What one count has read from Redis.
 #[derive(Debug)]
 struct Snapshot {
-    is_truncated: bool,
-    problem: Option<String>,
-    listed: Vec<Queue>,
-    /// Queues that the leader's search has not reached, by the name in a request.
-    unlisted: BTreeMap<String, Vec<Queue>>,
+    coverage: Coverage,
+    is_moving: bool,
+    queues: Vec<Queue>,
 }
 
-/// Result of one count. All requests share it, also an error.
-type CountResult = Result<Snapshot, CountError>;
+/// One count with the time of its end. All requests share it, also an error.
+type SharedCount = OnceCell<(Instant, Result<Arc<Snapshot>, CountError>)>;
 
-/// Last counts of this agent.
+/// Last counts of this agent, by the name of the queue. `None` stands for all queues.
 #[derive(Debug, Default)]
-pub(crate) struct QueueCache(Mutex<Option<(Instant, CountResult)>>);
+pub(crate) struct QueueCache(Mutex<BTreeMap<Option<String>, Arc<SharedCount>>>);
 
 impl QueueCache {
-    /// Counts the jobs of the listed queues and of those with these names, unless that was done a moment ago.
+    /// Counts the jobs of the queues with these names, or of all, unless that was done a moment ago.
     pub(crate) async fn count(
         &self,
         connections: &RoleConnections,
         loaded: Option<Arc<LoadedConfig>>,
         names: &[String],
         now: Timestamp,
-    ) -> Result<AllCounts, CountError> {
-        let mut cache = self.0.lock().await;
+    ) -> Result<Counts, CountError> {
         let loaded = loaded.ok_or(CountError::NotWatched)?;
-        let entry = match cache.take() {
-            Some((counted_at, counts)) if counted_at.elapsed() < CACHE_TTL => (counted_at, counts),
-            _ => {
-                let counts = count_listed(connections, &loaded).await;
-                (Instant::now(), counts)
-            }
-        };
-        let snapshot = match &mut cache.insert(entry).1 {
-            Ok(snapshot) => snapshot,
-            Err(error) => return Err(error.clone()),
-        };
-        snapshot.look_up(connections, &loaded, names).await?;
-
-        let mut queues = snapshot.listed.clone();
-        for (name, unlisted) in &snapshot.unlisted {
-            if names.contains(name) {
-                queues.extend_from_slice(unlisted);
-            }
-        }
-        Ok(AllCounts {
-            is_truncated: snapshot.is_truncated,
-            queues: backlog::evaluate(&queues, loaded.file.app.framework, now),
-            problem: snapshot.problem.clone(),
+        let framework = loaded.file.app.framework;
+        let mut counts = Counts {
+            coverage: Coverage::All,
+            is_moving: false,
+            queues: Vec::new(),
+            known: None,
             keyspace: loaded.file.queues.as_ref().map(|config| Keyspace {
                 role: config.role.clone(),
                 prefix: config.prefix.clone(),
             }),
-        })
-    }
-}
-
-impl Snapshot {
-    /// Adds the unlisted queues with these names. A listed name may have some too, in other tenants.
-    async fn look_up(
-        &mut self,
-        connections: &RoleConnections,
-        loaded: &LoadedConfig,
-        names: &[String],
-    ) -> Result<(), CountError> {
-        let framework = loaded.file.app.framework;
+        };
+        let mut wanted = Vec::new();
         for name in names {
-            if self.unlisted.contains_key(name) {
-                continue;
+            if !wanted.contains(&Some(name.as_str())) {
+                wanted.push(Some(name.as_str()));
             }
-            let mut store = QueueStore::open(connections, loaded).await?;
-            let found = store.count_unlisted(name, &self.listed).await?;
-            let has_name = |queue: &Queue| split_name(&queue.name, framework).1 == *name;
-            // One unknown name fails the request. It is not cached, because a client can send any number of them.
-            if found.is_empty() && !self.listed.iter().any(has_name) {
+        }
+        if wanted.is_empty() {
+            wanted.push(None);
+        }
+        for name in wanted {
+            let snapshot = self.snapshot(connections, &loaded, name).await?;
+            // One unknown name fails the request.
+            if name.is_some() && snapshot.queues.is_empty() {
+                counts.known = Some(known_names(connections, &loaded).await?);
                 break;
             }
-            self.unlisted.insert(name.clone(), found);
+            counts.coverage = snapshot.coverage;
+            counts.is_moving |= snapshot.is_moving;
+            let queues = backlog::evaluate(&snapshot.queues, framework, now);
+            counts.queues.extend(queues);
         }
-        Ok(())
+        Ok(counts)
+    }
+
+    async fn snapshot(
+        &self,
+        connections: &RoleConnections,
+        loaded: &LoadedConfig,
+        name: Option<&str>,
+    ) -> Result<Arc<Snapshot>, CountError> {
+        let shared = {
+            let mut cache = self.0.lock();
+            cache.retain(|name, count| match count.get() {
+                // A queue may appear at any time, and a client can send any number of unknown names.
+                Some((_, Ok(snapshot))) if name.is_some() && snapshot.queues.is_empty() => false,
+                Some((counted_at, _)) => counted_at.elapsed() < CACHE_TTL,
+                None => Arc::strong_count(count) > 1,
+            });
+            Arc::clone(cache.entry(name.map(str::to_owned)).or_default())
+        };
+        let counted = shared.get_or_init(|| async {
+            let snapshot = read(connections, loaded, name).await;
+            (Instant::now(), snapshot.map(Arc::new))
+        });
+        counted.await.1.clone()
     }
 }
 
@@ -122,57 +123,69 @@ impl Snapshot {
 /// # Errors
 /// Returns a status and a message if the backlog is unknown. A false 0 would make an autoscaler remove all workers.
 pub(crate) fn report(
-    counts: Result<AllCounts, CountError>,
+    counts: Result<Counts, CountError>,
     names: &[String],
     by_tenant: bool,
 ) -> Result<QueueReport, (StatusCode, String)> {
     let unavailable = |message| (StatusCode::SERVICE_UNAVAILABLE, message);
     let counts = counts.map_err(|error| unavailable(error.to_string()))?;
-    let queues = &counts.queues;
+    let queues = counts.queues;
 
-    let is_known = |name: &String| queues.iter().any(|queue| queue.name == *name);
-    if let Some(unknown) = names.iter().find(|name| !is_known(name)) {
-        // The queue may exist beyond the limit.
-        if counts.is_truncated {
-            return Err(unavailable(CountError::TooMany.to_string()));
-        }
-        let known: BTreeSet<_> = queues.iter().map(|queue| queue.name.as_str()).collect();
-        let known = Vec::from_iter(known).join(", ");
+    let is_counted = |name: &String| queues.iter().any(|queue| queue.name == *name);
+    if let Some(unknown) = names.iter().find(|name| !is_counted(name)) {
+        let known = Vec::from_iter(counts.known.unwrap_or_default()).join(", ");
         return Err((
             StatusCode::NOT_FOUND,
             format!("there is no queue {unknown:?}; the known ones are: {known}"),
         ));
     }
 
-    let wanted = queues
-        .iter()
-        .filter(|queue| names.is_empty() || names.contains(&queue.name));
-    let report = QueueReport::new(wanted.cloned(), by_tenant);
-    match counts.problem.clone() {
-        Some(problem) if report.backlog == 0 => Err(unavailable(problem)),
+    let searched = counts.keyspace.filter(|_| queues.is_empty());
+    let report = QueueReport::new(queues, by_tenant);
+    let problem = if counts.is_moving {
+        Some(JOBS_ARE_MOVING.to_owned())
+    } else if counts.coverage == Coverage::All {
+        None
+    } else {
+        Some(CountError::TooMany.to_string())
+    };
+    let may_lack_jobs = counts.is_moving || counts.coverage == Coverage::Part;
+    match problem {
+        Some(problem) if may_lack_jobs && report.backlog == 0 => Err(unavailable(problem)),
         problem => Ok(QueueReport {
             problem,
-            searched: counts.keyspace.filter(|_| queues.is_empty()),
+            searched,
             ..report
         }),
     }
 }
 
-async fn count_listed(connections: &RoleConnections, loaded: &LoadedConfig) -> CountResult {
+async fn read(
+    connections: &RoleConnections,
+    loaded: &LoadedConfig,
+    name: Option<&str>,
+) -> Result<Snapshot, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
-    let (listed, is_truncated) = store.count(EventsOf::AllQueues).await?;
-
-    let problem = if store.is_moving {
-        Some(JOBS_ARE_MOVING.to_owned())
-    } else if is_truncated {
-        Some(CountError::TooMany.to_string())
-    } else {
-        None
+    let (queues, coverage) = match name {
+        Some(name) => (store.count_named(name).await?, Coverage::All),
+        None => store.count(EventsOf::AllQueues).await?,
     };
     Ok(Snapshot {
-        is_truncated,
-        problem,
-        listed,
-        unlisted: BTreeMap::new(),
+        coverage,
+        is_moving: store.is_moving,
+        queues,
     })
+}
+
+async fn known_names(
+    connections: &RoleConnections,
+    loaded: &LoadedConfig,
+) -> Result<BTreeSet<String>, CountError> {
+    let mut store = QueueStore::open(connections, loaded).await?;
+    let mut entries = store.entries().await?;
+    entries.remove(SEARCHED);
+    let names = entries.keys();
+    Ok(names
+        .map(|queue| split_name(queue, store.framework).1)
+        .collect())
 }

@@ -3,17 +3,22 @@
 //! Only the agent has the filter for secrets, so Redis does not compare any text. Each call is short, because a script
 //! blocks all other clients.
 
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::job_pattern::JobPattern;
 use redis::{RedisResult, Script};
+use tokio::sync::Semaphore;
 
 use crate::bullmq::events::MAX_TEXT;
 use crate::redis::dial::Connection;
 
 /// Maximum number of jobs in one call of a script.
-pub(super) const BATCH: u64 = 100;
+const BATCH: u32 = 100;
+
+/// Limits the errors that the batches of all queues read at one time. They need memory, and time on the only thread.
+static IN_FLIGHT: Semaphore = Semaphore::const_new(1_000);
 
 static SCRIPT: LazyLock<Script> = LazyLock::new(|| {
     Script::new(concat!(
@@ -41,13 +46,19 @@ impl Failure {
     }
 }
 
-/// Reads the next failed jobs from this rank on, the oldest first. The batch is empty only at the end.
+/// Reads the next of the failed jobs with these ranks, the oldest first. The batch is empty only at the end.
 pub(super) async fn batch(
     connection: &mut Connection,
     root: &str,
-    rank: u64,
+    ranks: Range<u64>,
 ) -> RedisResult<Vec<Failure>> {
-    read(connection, root, &[(rank, rank + BATCH - 1)]).await
+    if ranks.is_empty() {
+        return Ok(Vec::new());
+    }
+    let size = u32::try_from(ranks.end - ranks.start).map_or(BATCH, |size| size.min(BATCH));
+    let _permits = IN_FLIGHT.acquire_many(size).await;
+    let last = ranks.start + u64::from(size) - 1;
+    read(connection, root, &[(ranks.start, last)]).await
 }
 
 /// Reads the failed jobs with these ranks, which rise.

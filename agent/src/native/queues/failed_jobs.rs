@@ -2,6 +2,8 @@
 //!
 //! A queue may have very many failed jobs. Without a pattern, the cost does not depend on their number: a page and a
 //! sample are read by rank. A pattern needs the error of each job.
+//!
+//! A request covers the jobs up to the newest listed one. So a list first fixes that time, and then counts no later job.
 
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
@@ -12,14 +14,18 @@ use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::job_report::Job;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs};
+use futures::TryStreamExt as _;
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use redis::{AsyncCommands as _, RedisResult};
 
-use super::jobs::{MAX_LISTED_STACK, read_job, selected_queues, with_id};
+use super::jobs::{MAX_LISTED_STACK, read_jobs, selected_queues, with_id};
 use super::store::{JOBS_ARE_MOVING, QueueStore};
 use super::{CountError, errors};
 use crate::config::files::LoadedConfig;
+use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::side_by_side;
 
 /// Maximum number of jobs in a list.
 const PAGE_SIZE: usize = 100;
@@ -38,7 +44,21 @@ struct Selection {
     /// First jobs after the cursor. One more than a page shows that another page follows.
     page: Vec<Entry>,
     sample: Vec<ForeignText>,
+    /// The sample has one in 2 to the power of this many matches.
+    halvings: u32,
     is_partial: bool,
+}
+
+/// Failed jobs of a queue, up to the time of the list.
+struct FailedSet {
+    /// Place among the selected queues.
+    number: usize,
+    root: String,
+    size: u64,
+    oldest: Option<i64>,
+    /// Number of jobs that failed no later than the cursor, and of those in its millisecond.
+    up_to_cursor: u64,
+    at_cursor: u64,
 }
 
 impl Selection {
@@ -49,6 +69,19 @@ impl Selection {
         self.page.extend(entries);
         self.page.sort();
         self.page.truncate(PAGE_SIZE + 1);
+    }
+
+    fn count_match(&mut self, failure: &errors::Failure) {
+        if self.total.is_multiple_of(1 << self.halvings) {
+            self.sample.push(failure.error());
+        }
+        self.total += 1;
+        self.oldest = self.oldest.into_iter().chain([failure.at]).min();
+        // The number of matches is unknown until the end, so the sample gets thinner as it grows.
+        if self.sample.len() as u64 > 2 * SAMPLE_SIZE {
+            self.sample = self.sample.drain(..).step_by(2).collect();
+            self.halvings += 1;
+        }
     }
 }
 
@@ -62,8 +95,8 @@ pub(crate) async fn list(
     let mut store = QueueStore::open(connections, loaded).await?;
     let queues = selected_queues(&mut store, jobs).await?;
     let read = match &jobs.id {
-        Some(id) => failed_with_id(&mut store, &queues, id).await,
-        None => read_page(&mut store, &queues, jobs.pattern.as_ref(), after).await,
+        Some(id) => failed_with_id(&store, &queues, id).await,
+        None => read_page(&store, &queues, jobs.pattern.as_ref(), after).await,
     };
     let mut failed = read.map_err(|error| store.error(&error))?;
     if store.is_moving {
@@ -73,7 +106,7 @@ pub(crate) async fn list(
 }
 
 async fn failed_with_id(
-    store: &mut QueueStore<'_>,
+    store: &QueueStore<'_>,
     queues: &[String],
     id: &str,
 ) -> RedisResult<FailedJobs> {
@@ -89,23 +122,30 @@ async fn failed_with_id(
 }
 
 async fn read_page(
-    store: &mut QueueStore<'_>,
+    store: &QueueStore<'_>,
     queues: &[String],
     pattern: Option<&JobPattern>,
     after: Option<Cursor>,
 ) -> RedisResult<FailedJobs> {
+    let connection = &store.client.connection;
+    let sets = failed_sets(store, queues, after).await?;
     let mut selection = match pattern {
-        Some(pattern) => search(store, queues, pattern, after).await?,
-        None => select_all(store, queues, after).await?,
+        Some(pattern) => search(connection, &sets, pattern, after).await?,
+        None => select_all(connection, &sets, after).await?,
     };
     let next = next_cursor(&selection.page, after);
     selection.page.truncate(PAGE_SIZE);
 
-    let mut jobs = Vec::new();
-    for Reverse((_, Reverse(queue), id)) in &selection.page {
-        let job = read_job(store, &queues[*queue], id, MAX_LISTED_STACK).await?;
-        jobs.extend(job.and_then(Job::into_failed));
-    }
+    let places = selection
+        .page
+        .iter()
+        .map(|Reverse((_, Reverse(queue), id))| (queues[*queue].as_str(), id.as_str()))
+        .collect();
+    let jobs = read_jobs(store, places, MAX_LISTED_STACK).await?;
+    let newest = selection.page.first().map(|entry| entry.0.0);
+    let mut jobs: Vec<_> = jobs.into_iter().filter_map(Job::into_failed).collect();
+    // A job may have been retried, and failed again.
+    jobs.retain(|job| Some(job.failure.at.as_millisecond()) <= newest);
     Ok(FailedJobs {
         total: selection.total,
         oldest: selection
@@ -115,7 +155,7 @@ async fn read_page(
         problem: selection.is_partial.then(|| {
             "the search has run out of time, and has read only the oldest jobs".to_owned()
         }),
-        uncounted: selection.is_partial && queues.len() > 1,
+        uncounted: selection.is_partial && sets.len() > 1,
         causes: Some(Causes::among(pattern, &selection.sample, selection.total)),
         next,
     })
@@ -138,92 +178,172 @@ fn next_cursor(page: &[Entry], after: Option<Cursor>) -> Option<Cursor> {
     })
 }
 
-async fn select_all(
-    store: &mut QueueStore<'_>,
+/// Returns the queues that have failed jobs.
+async fn failed_sets(
+    store: &QueueStore<'_>,
     queues: &[String],
-    mut after: Option<Cursor>,
-) -> RedisResult<Selection> {
-    let mut selection = Selection::default();
-    let mut sizes = Vec::new();
-    for (number, queue) in queues.iter().enumerate() {
+    after: Option<Cursor>,
+) -> RedisResult<Vec<FailedSet>> {
+    let connection = &store.client.connection;
+    let newest = side_by_side::all(connection, queues, |mut connection, queue| async move {
         let set = store.root(queue) + "failed";
-        let connection = &mut store.client.connection;
-        let at = after.map_or(i64::MAX, |cursor| cursor.at);
+        let newest: Vec<(String, i64)> = connection.zrange_withscores(set, -1, -1).await?;
+        Ok(newest.first().map(|(_, at)| *at))
+    });
+    let newest = newest.await?;
+    let until = newest.iter().flatten().copied().max().unwrap_or_default();
+    let cursor = after.map_or(until, |cursor| cursor.at);
+
+    let numbers: Vec<_> = (0..queues.len())
+        .filter(|number| newest[*number].is_some())
+        .collect();
+    side_by_side::all(connection, numbers, |mut connection, number| async move {
+        let root = store.root(&queues[number]);
+        let set = format!("{root}failed");
         let (size, oldest, up_to_cursor, at_cursor): (u64, Vec<(String, i64)>, u64, u64) =
             redis::pipe()
-                .zcard(&set)
+                .zcount(&set, "-inf", until)
                 .zrange_withscores(&set, 0, 0)
-                .zcount(&set, "-inf", at)
-                .zcount(&set, at, at)
-                .query_async(connection)
+                .zcount(&set, "-inf", cursor)
+                .zcount(&set, cursor, cursor)
+                .query_async(&mut connection)
                 .await?;
-        sizes.push(size);
-        selection.total += size;
-        selection.oldest = oldest
-            .iter()
-            .map(|(_, at)| *at)
-            .chain(selection.oldest)
-            .min();
+        Ok(FailedSet {
+            number,
+            root,
+            size,
+            oldest: oldest.first().map(|(_, at)| *at),
+            up_to_cursor,
+            at_cursor,
+        })
+    })
+    .await
+}
 
-        let mut unlisted = up_to_cursor;
-        if let Some(cursor) = &mut after {
-            let listed = cursor.listed.min(at_cursor);
-            cursor.listed -= listed;
-            unlisted = unlisted.saturating_sub(listed);
-        }
-        if let Some(last) = unlisted.checked_sub(1) {
-            let [first, last] = [last.saturating_sub(PAGE_SIZE as u64), last]
-                .map(|rank| isize::try_from(rank).unwrap_or(isize::MAX));
-            let jobs: Vec<(String, i64)> = connection.zrange_withscores(&set, first, last).await?;
-            selection.add_to_page(number, jobs);
-        }
-    }
-
-    // The sets of all tenants count as one, so each has its share of the sample.
+async fn select_all(
+    connection: &Connection,
+    sets: &[FailedSet],
+    after: Option<Cursor>,
+) -> RedisResult<Selection> {
+    let mut selection = Selection {
+        total: sets.iter().map(|set| set.size).sum(),
+        oldest: sets.iter().filter_map(|set| set.oldest).min(),
+        ..Selection::default()
+    };
+    let mut listed_at_cursor = after.map_or(0, |cursor| cursor.listed);
     let mut start = 0;
-    for (queue, size) in queues.iter().zip(sizes) {
-        let ranks: Vec<_> = sample_ranks(selection.total)
-            .filter(|rank| (start..start + size).contains(rank))
+    let mut reads = Vec::new();
+    for set in sets {
+        let listed = listed_at_cursor.min(set.at_cursor);
+        listed_at_cursor -= listed;
+        // The sets of all tenants count as one, so each has its share of the sample.
+        let sampled: Vec<_> = sample_ranks(selection.total)
+            .filter(|rank| (start..start + set.size).contains(rank))
             .map(|rank| rank - start)
             .collect();
-        start += size;
-        let root = store.root(queue);
-        let failures = errors::at_ranks(&mut store.client.connection, &root, &ranks).await?;
-        selection
-            .sample
-            .extend(failures.iter().map(errors::Failure::error));
+        start += set.size;
+        reads.push((set, set.up_to_cursor.saturating_sub(listed), sampled));
+    }
+
+    let mut reads = side_by_side::each(connection, reads, |mut connection, read| async move {
+        let (set, unlisted, sampled) = read;
+        let jobs = newest_jobs(&mut connection, set, unlisted).await?;
+        let failures = errors::at_ranks(&mut connection, &set.root, &sampled).await?;
+        Ok((set.number, jobs, failures))
+    });
+    while let Some((number, jobs, failures)) = reads.try_next().await? {
+        selection.add_to_page(number, jobs);
+        for failure in failures {
+            selection.sample.push(failure.error());
+        }
     }
     Ok(selection)
 }
 
+/// Returns the ids and times of the newest among the oldest `count` jobs: one more than a page has.
+async fn newest_jobs(
+    connection: &mut Connection,
+    set: &FailedSet,
+    count: u64,
+) -> RedisResult<Vec<(String, i64)>> {
+    let Some(last) = count.checked_sub(1) else {
+        return Ok(Vec::new());
+    };
+    let [first, last] = [last.saturating_sub(PAGE_SIZE as u64), last]
+        .map(|rank| isize::try_from(rank).unwrap_or(isize::MAX));
+    let key = format!("{}failed", set.root);
+    connection.zrange_withscores(key, first, last).await
+}
+
 async fn search(
-    store: &mut QueueStore<'_>,
-    queues: &[String],
+    connection: &Connection,
+    sets: &[FailedSet],
     pattern: &JobPattern,
     after: Option<Cursor>,
 ) -> RedisResult<Selection> {
-    let deadline = Instant::now() + MAX_SEARCH_TIME;
-    let mut selection = Selection::default();
-    let mut sample_step = 1;
+    let search = Search {
+        pattern,
+        after,
+        deadline: Instant::now() + MAX_SEARCH_TIME,
+        selection: Mutex::default(),
+    };
+    let at_cursor = side_by_side::all(connection, sets, |connection, set| {
+        search.read(connection, set)
+    });
+    let at_cursor = at_cursor.await?;
+
+    let mut selection = search.selection.into_inner();
     let mut listed_at_cursor = after.map_or(0, |cursor| cursor.listed);
-    for (number, queue) in queues.iter().enumerate() {
-        let root = store.root(queue);
+    for (set, mut jobs) in sets.iter().zip(at_cursor) {
+        while listed_at_cursor > 0 && jobs.pop().is_some() {
+            listed_at_cursor -= 1;
+        }
+        selection.add_to_page(set.number, jobs);
+    }
+    Ok(selection)
+}
+
+/// What the searches in all queues share.
+struct Search<'a> {
+    pattern: &'a JobPattern,
+    after: Option<Cursor>,
+    deadline: Instant,
+    selection: Mutex<Selection>,
+}
+
+impl Search<'_> {
+    /// Adds the matches of one queue. Returns those in the millisecond of the cursor, of which some are listed already.
+    async fn read(
+        &self,
+        mut connection: Connection,
+        set: &FailedSet,
+    ) -> RedisResult<Vec<(String, i64)>> {
         let mut at_cursor = Vec::new();
         let mut rank = 0;
-        while !selection.is_partial {
-            let batch = errors::batch(&mut store.client.connection, &root, rank).await?;
+        let mut last_at = None;
+        let mut is_cut = self.selection.lock().is_partial;
+        while !is_cut {
+            let batch = errors::batch(&mut connection, &set.root, rank..set.size).await?;
             if batch.is_empty() {
                 break;
             }
             rank += batch.len() as u64;
+            let is_late = Instant::now() > self.deadline;
+            let mut selection = self.selection.lock();
             let mut older = Vec::new();
-            for failure in batch.into_iter().filter(|failure| failure.matches(pattern)) {
-                if selection.total.is_multiple_of(sample_step) {
-                    selection.sample.push(failure.error());
+            for failure in batch {
+                // A request covers a whole millisecond, so a search ends only between two.
+                is_cut = is_late && last_at != Some(failure.at);
+                if is_cut {
+                    selection.is_partial = true;
+                    break;
                 }
-                selection.total += 1;
-                selection.oldest = selection.oldest.into_iter().chain([failure.at]).min();
-                match after {
+                last_at = Some(failure.at);
+                if !failure.matches(self.pattern) {
+                    continue;
+                }
+                selection.count_match(&failure);
+                match self.after {
                     Some(cursor) if failure.at > cursor.at => {}
                     Some(cursor) if failure.at == cursor.at => {
                         at_cursor.push((failure.id, failure.at));
@@ -231,18 +351,8 @@ async fn search(
                     _ => older.push((failure.id, failure.at)),
                 }
             }
-            selection.add_to_page(number, older);
-            // The number of matches is unknown until the end, so the sample gets thinner as it grows.
-            if selection.sample.len() as u64 > 2 * SAMPLE_SIZE {
-                selection.sample = selection.sample.into_iter().step_by(2).collect();
-                sample_step *= 2;
-            }
-            selection.is_partial = Instant::now() > deadline;
+            selection.add_to_page(set.number, older);
         }
-        while listed_at_cursor > 0 && at_cursor.pop().is_some() {
-            listed_at_cursor -= 1;
-        }
-        selection.add_to_page(number, at_cursor);
+        Ok(at_cursor)
     }
-    Ok(selection)
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{JobData, MAX_JOB_DATA};
+use futures::StreamExt as _;
 use redis::Script;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
@@ -17,6 +18,7 @@ use super::jobs::selected_queues;
 use super::store::QueueStore;
 use crate::config::files::{self, AppRedis};
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::side_by_side;
 
 /// Returns the start of a job's data and its whole length, or nothing if there is no such job.
 const READ: &str = "local data = redis.pcall('HGET', KEYS[1], 'data')
@@ -63,12 +65,19 @@ pub async fn read(
     let mut store = QueueStore::open(&RoleConnections::default(), &loaded).await?;
     let id = job.id.as_deref().ok_or(JobDataError::NoSuchJob)?;
 
-    let script = Script::new(READ);
+    let queues = selected_queues(&mut store, job).await?;
+    let script = &Script::new(READ);
+    let mut reads = side_by_side::each(
+        &store.client.connection,
+        &queues,
+        |mut connection, queue| {
+            let mut call = script.key(store.root(queue) + id);
+            call.arg(MAX_JOB_DATA);
+            async move { call.invoke_async(&mut connection).await }
+        },
+    );
     let mut found = None;
-    for queue in selected_queues(&mut store, job).await? {
-        let mut call = script.key(store.root(&queue) + id);
-        call.arg(MAX_JOB_DATA);
-        let read = call.invoke_async(&mut store.client.connection).await;
+    while let Some(read) = reads.next().await {
         let stored: Option<(Vec<u8>, usize)> = read.map_err(|error| store.error(&error))?;
         if stored.is_some() && found.is_some() {
             return Err(JobDataError::SeveralTenants);

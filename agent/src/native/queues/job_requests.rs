@@ -3,16 +3,18 @@
 //! A script blocks all other clients of Redis, so it handles one batch at a time. A large request takes several rounds.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use cabloy_crds::enums::Framework;
 use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
 use jiff::Timestamp;
-use redis::{RedisResult, Script};
+use redis::{AsyncCommands as _, RedisResult, Script};
 
-use super::backlog::Queue;
-use super::jobs::selects;
+use super::jobs::selected_queues;
 use super::store::QueueStore;
 use super::{CountError, errors};
+use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 /// Maximum number of calls for a queue in one round.
 const MAX_BATCHES: usize = 100;
@@ -44,6 +46,7 @@ struct Progress {
     request: JobRequest,
     stage: Stage,
     count: u64,
+    /// By the start of the queue's keys.
     passes: BTreeMap<String, Pass>,
 }
 
@@ -73,7 +76,6 @@ impl JobRequests {
     pub(super) async fn carry_out(
         &mut self,
         store: &mut QueueStore<'_>,
-        queues: &[Queue],
         now: Timestamp,
     ) -> Result<(), CountError> {
         let mut before = std::mem::take(&mut self.progress);
@@ -93,7 +95,7 @@ impl JobRequests {
             if progress.stage == Stage::Finished {
                 continue;
             }
-            progress.stage = match progress.advance(store, queues, now).await {
+            progress.stage = match progress.advance(store, now).await {
                 Ok(stage) => stage,
                 // The next round repeats this request at the usual time.
                 Err(error) => {
@@ -132,7 +134,6 @@ impl Progress {
     async fn advance(
         &mut self,
         store: &mut QueueStore<'_>,
-        queues: &[Queue],
         now: Timestamp,
     ) -> Result<Stage, CountError> {
         let JobRequest {
@@ -151,12 +152,7 @@ impl Progress {
             return Ok(Stage::Waiting);
         }
 
-        let unlisted = store.count_unlisted(&jobs.queue, queues).await?;
-        let selected: Vec<_> = queues
-            .iter()
-            .chain(&unlisted)
-            .filter(|queue| selects(&jobs, &queue.name, store.framework))
-            .collect();
+        let selected = selected_queues(store, &jobs).await?;
         if selected.is_empty() {
             tracing::trace!(
                 ?jobs,
@@ -164,14 +160,23 @@ impl Progress {
             );
             return Ok(Stage::Waiting);
         }
-        let mut is_complete = true;
         for queue in selected {
-            if action == JobAction::Cancel || queue.counted.counts.failed > 0 {
-                let advanced = self.advance_in(store, &queue.name).await;
-                is_complete &= advanced.map_err(|error| store.error(&error))?;
-            }
+            self.passes.entry(store.root(&queue)).or_default();
         }
-        if !is_complete {
+        let round = RequestRound {
+            request: &self.request,
+            framework: store.framework,
+            count: AtomicU64::new(0),
+        };
+        let connection = &store.client.connection;
+        let advanced =
+            side_by_side::all(connection, &mut self.passes, |connection, (root, pass)| {
+                round.advance_in(connection, root, pass)
+            });
+        let advanced = advanced.await;
+        self.count += round.count.into_inner();
+        advanced.map_err(|error| store.error(&error))?;
+        if !self.passes.values().all(|pass| pass.is_finished) {
             return Ok(Stage::Running);
         }
 
@@ -180,12 +185,26 @@ impl Progress {
         tracing::info!(?action, ?jobs, self.count, "finished a request for jobs");
         Ok(Stage::Finished)
     }
+}
 
-    /// Handles the jobs of one queue. Returns whether none is left for the next round.
-    async fn advance_in(&mut self, store: &mut QueueStore<'_>, queue: &str) -> RedisResult<bool> {
-        let JobRequest { jobs, until, .. } = &self.request;
-        let root = store.root(queue);
-        let pass = self.passes.entry(queue.to_owned()).or_default();
+/// What the passes over all queues share in one round.
+struct RequestRound<'a> {
+    request: &'a JobRequest,
+    framework: Framework,
+    /// Number of handled jobs. They count also if another queue fails.
+    count: AtomicU64,
+}
+
+impl RequestRound<'_> {
+    /// Handles the jobs of one queue, as far as one round allows.
+    async fn advance_in(
+        &self,
+        mut connection: Connection,
+        root: &str,
+        pass: &mut Pass,
+    ) -> RedisResult<()> {
+        let JobRequest { jobs, until, .. } = self.request;
+        let until = until.as_millisecond();
         for _ in 0..MAX_BATCHES {
             if pass.is_finished {
                 break;
@@ -193,15 +212,16 @@ impl Progress {
             let (ids, read) = if let Some(id) = &jobs.id {
                 (vec![id.clone()], 1)
             } else {
-                let connection = &mut store.client.connection;
-                let mut batch = errors::batch(connection, &root, pass.passed).await?;
-                batch.retain(|failure| failure.at <= until.as_millisecond());
+                let set = format!("{root}failed");
+                let end = connection.zcount(set, "-inf", until).await?;
+                let mut batch = errors::batch(&mut connection, root, pass.passed..end).await?;
+                batch.retain(|failure| failure.at <= until);
                 let read = batch.len() as u64;
                 batch.retain(|failure| jobs.pattern.iter().all(|pattern| failure.matches(pattern)));
                 (batch.into_iter().map(|failure| failure.id).collect(), read)
             };
-            let (count, skipped) = act(store, &self.request, &root, &ids).await?;
-            self.count += count;
+            let (count, skipped) = act(&mut connection, self, root, &ids).await?;
+            self.count.fetch_add(count, Ordering::Relaxed);
             pass.handled += count;
             pass.skipped += skipped;
             pass.passed += read - count;
@@ -216,25 +236,25 @@ impl Progress {
                 pass.is_finished = true;
             }
         }
-        Ok(pass.is_finished)
+        Ok(())
     }
 }
 
 /// Runs the script of a request for these jobs. Returns the numbers of handled and of skipped ones.
 async fn act(
-    store: &mut QueueStore<'_>,
-    request: &JobRequest,
+    connection: &mut Connection,
+    round: &RequestRound<'_>,
     root: &str,
     ids: &[String],
 ) -> RedisResult<(u64, u64)> {
     let Some(first) = ids.first() else {
         return Ok((0, 0));
     };
-    let connection = &mut store.client.connection;
+    let request = round.request;
     let until = request.until.as_millisecond();
     match request.action {
         JobAction::Retry => {
-            let has_marker = store.framework != Framework::Cabloy4;
+            let has_marker = round.framework != Framework::Cabloy4;
             let script = Script::new(RETRY);
             let call = script.arg((root, until, has_marker, ids));
             Ok((call.invoke_async(connection).await?, 0))

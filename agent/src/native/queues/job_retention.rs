@@ -3,17 +3,21 @@
 //! Finished jobs stay in Redis until somebody removes them, and can fill it. The leader removes none while another
 //! installation uses the same keys, because the jobs may belong to that one.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::CountError;
 use super::backlog::Queue;
 use super::store::QueueStore;
-use crate::bullmq::trim::trim;
+use crate::bullmq::trim::trim_all;
 use crate::config::files::LoadedConfig;
 use crate::redis::keyspace_owners::Owners;
 
 /// Removes finished jobs beyond `queues.history`. Queues of native schedules follow their own limit, if there is one.
+/// The counts spare most calls, but only some of the `names` may be `counted`.
 pub(super) async fn remove_old_jobs(
     store: &mut QueueStore<'_>,
-    queues: &[Queue],
+    names: &BTreeSet<String>,
+    counted: &[Queue],
     loaded: &LoadedConfig,
 ) -> Result<(), CountError> {
     let Some(history) = store.config.history else {
@@ -29,25 +33,35 @@ pub(super) async fn remove_old_jobs(
         return Ok(());
     }
 
-    for queue in queues {
-        if store.native_history(&queue.name).is_some() {
+    let counts: BTreeMap<_, _> = counted
+        .iter()
+        .map(|queue| (&queue.name, &queue.counted.counts))
+        .collect();
+    let mut sets = Vec::new();
+    for queue in names {
+        if store.native_history(queue).is_some() {
             continue;
         }
-        let root = format!("{prefix}{}:", queue.name);
-        let counts = &queue.counted.counts;
+        let counts = counts.get(queue);
         for (state, jobs, keep) in [
-            ("completed", counts.completed, history.completed),
-            ("failed", counts.failed, history.failed),
+            (
+                "completed",
+                counts.map(|counts| counts.completed),
+                history.completed,
+            ),
+            ("failed", counts.map(|counts| counts.failed), history.failed),
         ] {
             if let Some(keep) = keep
-                && jobs > u64::from(keep)
+                && jobs.is_none_or(|jobs| jobs > u64::from(keep))
             {
-                let removed = trim(&mut store.client.connection, &root, state, keep)
-                    .await
-                    .map_err(|error| store.error(&error))?;
-                tracing::debug!(queue = queue.name, state, keep, removed, "trimmed a queue");
+                sets.push((store.root(queue), state, keep));
             }
         }
+    }
+    let removed = trim_all(&store.client.connection, sets).await;
+    let removed = removed.map_err(|error| store.error(&error))?;
+    if removed > 0 {
+        tracing::debug!(removed, "trimmed the queues");
     }
     Ok(())
 }

@@ -5,11 +5,11 @@
 
 use std::sync::LazyLock;
 
-use cabloy_crds::enums::Framework;
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::job_report::{Job, JobState, Jobs};
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{JobDetails, JobFailure, MAX_STACK};
+use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use redis::{RedisError, RedisResult, Script};
 
@@ -18,7 +18,9 @@ use super::backlog::split_name;
 use super::store::{JOBS_ARE_MOVING, QueueStore};
 use crate::bullmq::events::MAX_TEXT;
 use crate::config::files::LoadedConfig;
+use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::side_by_side;
 
 /// Maximum number of listed jobs of each state.
 const MAX_PER_STATE: u8 = 10;
@@ -37,23 +39,17 @@ static READ_JOB: LazyLock<Script> = LazyLock::new(|| {
     ))
 });
 
-/// Returns whether this queue of `BullMQ` can have selected jobs.
-pub(super) fn selects(jobs: &JobSelector, queue: &str, framework: Framework) -> bool {
-    let (tenant, name) = split_name(queue, framework);
-    name == jobs.queue && (jobs.tenant.is_none() || jobs.tenant.as_deref() == tenant)
-}
-
 /// Returns the names in `BullMQ` of all queues that can have selected jobs, in a fixed order.
 pub(super) async fn selected_queues(
     store: &mut QueueStore<'_>,
     jobs: &JobSelector,
 ) -> Result<Vec<String>, CountError> {
-    let mut names: Vec<_> = store.entries().await?.into_keys().collect();
-    let unlisted = store.find_unlisted(&jobs.queue, &names).await?;
-    names.extend(unlisted);
-    names.retain(|queue| selects(jobs, queue, store.framework));
-    names.sort();
-    Ok(names)
+    let entries = store.entries().await?;
+    let named = store.named(&jobs.queue, entries).await?;
+    let has_tenant = |queue: &String| {
+        jobs.tenant.is_none() || jobs.tenant.as_deref() == split_name(queue, store.framework).0
+    };
+    Ok(named.into_keys().filter(has_tenant).collect())
 }
 
 /// Returns the job with the selected id, of each tenant that has one. Without an id, returns the open jobs.
@@ -65,8 +61,8 @@ pub(crate) async fn list(
     let mut store = QueueStore::open(connections, loaded).await?;
     let queues = selected_queues(&mut store, selector).await?;
     let jobs = match &selector.id {
-        Some(id) => with_id(&mut store, &queues, id).await,
-        None => open_jobs(&mut store, &queues).await,
+        Some(id) => with_id(&store, &queues, id).await,
+        None => open_jobs(&store, &queues).await,
     };
     Ok(Jobs {
         jobs: jobs.map_err(|error| store.error(&error))?,
@@ -75,59 +71,81 @@ pub(crate) async fn list(
 }
 
 pub(super) async fn with_id(
-    store: &mut QueueStore<'_>,
+    store: &QueueStore<'_>,
     queues: &[String],
     id: &str,
 ) -> RedisResult<Vec<Job>> {
-    let mut jobs = Vec::new();
-    for queue in queues {
-        jobs.extend(read_job(store, queue, id, MAX_STACK).await?);
-    }
-    Ok(jobs)
+    let places = queues.iter().map(|queue| (queue.as_str(), id)).collect();
+    read_jobs(store, places, MAX_STACK).await
 }
 
 /// Returns the oldest active jobs, and the next waiting and delayed ones. The tenants take turns.
-async fn open_jobs(store: &mut QueueStore<'_>, queues: &[String]) -> RedisResult<Vec<Job>> {
-    let count = isize::from(MAX_PER_STATE);
-    let mut places = Vec::new();
-    for queue in queues {
-        let root = store.root(queue);
-        let [active, wait, paused, prioritized, delayed]: [Vec<String>; 5] = redis::pipe()
-            .lrange(format!("{root}active"), -count, -1)
-            .lrange(format!("{root}wait"), -count, -1)
-            .lrange(format!("{root}paused"), -count, -1)
-            .zrange(format!("{root}prioritized"), 0, count - 1)
-            .zrange(format!("{root}delayed"), 0, count - 1)
-            .query_async(&mut store.client.connection)
-            .await?;
-        // Workers take from the end of a list.
-        let waiting = wait.into_iter().chain(paused).rev().chain(prioritized);
-        for (state, ids) in [
-            (JobState::Active, active.into_iter().rev().collect()),
-            (JobState::Waiting, waiting.collect()),
-            (JobState::Delayed, delayed),
-        ] {
-            let numbered = ids.into_iter().enumerate();
-            places.extend(numbered.map(|(place, id)| (state, place, queue, id)));
+async fn open_jobs(store: &QueueStore<'_>, queues: &[String]) -> RedisResult<Vec<Job>> {
+    let mut of_queues =
+        side_by_side::each(&store.client.connection, queues, |connection, queue| {
+            open_ids(connection, store.root(queue), queue)
+        });
+    let mut places = [const { Vec::new() }; 3];
+    while let Some((queue, ids)) = of_queues.try_next().await? {
+        for (of_state, ids) in places.iter_mut().zip(ids) {
+            for (place, id) in ids.into_iter().enumerate() {
+                of_state.push((place, queue, id));
+            }
+            of_state.sort();
+            of_state.truncate(MAX_PER_STATE.into());
         }
     }
-    places.sort();
 
-    let mut jobs = Vec::new();
-    for of_state in places.chunk_by(|one, other| one.0 == other.0) {
-        for (_, _, queue, id) in of_state.iter().take(MAX_PER_STATE.into()) {
-            // A marker of `BullMQ` is no job, and a job may have ended meanwhile.
-            let job = read_job(store, queue, id, MAX_LISTED_STACK).await?;
-            jobs.extend(job.filter(|job| !job.has_ended()));
-        }
-    }
+    let places = places
+        .iter()
+        .flatten()
+        .map(|(_, queue, id)| (*queue, id.as_str()))
+        .collect();
+    // A marker of `BullMQ` is no job, and a job may have ended meanwhile.
+    let mut jobs = read_jobs(store, places, MAX_LISTED_STACK).await?;
+    jobs.retain(|job| !job.has_ended());
     jobs.sort_by_key(|job| job.state);
     Ok(jobs)
 }
 
-/// Reads one job of a queue, with at most `max_stack` characters of its stack.
-pub(super) async fn read_job(
-    store: &mut QueueStore<'_>,
+/// Returns `queue` with the ids of its first active, waiting and delayed jobs.
+async fn open_ids(
+    mut connection: Connection,
+    root: String,
+    queue: &str,
+) -> RedisResult<(&str, [Vec<String>; 3])> {
+    let count = isize::from(MAX_PER_STATE);
+    let [mut active, wait, paused, prioritized, delayed]: [Vec<String>; 5] = redis::pipe()
+        .lrange(format!("{root}active"), -count, -1)
+        .lrange(format!("{root}wait"), -count, -1)
+        .lrange(format!("{root}paused"), -count, -1)
+        .zrange(format!("{root}prioritized"), 0, count - 1)
+        .zrange(format!("{root}delayed"), 0, count - 1)
+        .query_async(&mut connection)
+        .await?;
+    // Workers take from the end of a list.
+    active.reverse();
+    let waiting = wait.into_iter().chain(paused).rev().chain(prioritized);
+    Ok((queue, [active, waiting.collect(), delayed]))
+}
+
+/// Reads the jobs that exist at these places, each a queue and an id, with at most `max_stack` characters of a stack.
+pub(super) async fn read_jobs(
+    store: &QueueStore<'_>,
+    places: Vec<(&str, &str)>,
+    max_stack: usize,
+) -> RedisResult<Vec<Job>> {
+    let jobs = side_by_side::all(
+        &store.client.connection,
+        places,
+        |connection, (queue, id)| read_job(connection, store, queue, id, max_stack),
+    );
+    Ok(jobs.await?.into_iter().flatten().collect())
+}
+
+async fn read_job(
+    mut connection: Connection,
+    store: &QueueStore<'_>,
     queue: &str,
     id: &str,
     max_stack: usize,
@@ -135,7 +153,7 @@ pub(super) async fn read_job(
     let mut call = READ_JOB.arg(store.root(queue));
     // The filter needs a whole URL to find its password, so it gets more than it keeps.
     call.arg(id).arg(MAX_TEXT).arg(max_stack);
-    let fields: Option<[Vec<u8>; 10]> = call.invoke_async(&mut store.client.connection).await?;
+    let fields: Option<[Vec<u8>; 10]> = call.invoke_async(&mut connection).await?;
     let Some(fields) = fields else {
         return Ok(None);
     };

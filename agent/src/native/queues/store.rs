@@ -11,12 +11,13 @@ use cabloy_crds::role_move::MovedData;
 use redis::{AsyncCommands as _, Pipeline, RedisError};
 
 use super::CountError;
-use super::backlog::{Conditions, Queue};
+use super::backlog::{Conditions, Queue, split_name};
 use super::candidates::candidates;
-use super::count_limit::MAX_COUNTED_QUEUES;
+use super::count_limit::{self, Coverage};
 use crate::bullmq::finder::{MAX_NAME, QueueFinder};
 use crate::bullmq::queue_state;
 use crate::config::files::LoadedConfig;
+use crate::limits;
 use crate::log::OrLog as _;
 use crate::native::role_client::RoleClient;
 use crate::native::stored_json;
@@ -24,6 +25,12 @@ use crate::redis::role_connections::RoleConnections;
 
 /// Field of the hash that exists once a search has seen all keys. No name of a queue begins with a colon.
 pub(super) const SEARCHED: &str = ":searched";
+
+/// Value of a new field. [`SEARCHED`] has an error instead while the queues do not fit into the leader's memory.
+pub(super) const EMPTY: &str = "{}";
+
+/// Memory that the count of one queue needs, in bytes.
+const COUNT_BYTES: usize = 2_048;
 
 pub(super) const JOBS_ARE_MOVING: &str =
     "jobs are moving to this server, and those on the old one are not counted";
@@ -113,45 +120,56 @@ impl<'a> QueueStore<'a> {
         written.map_err(|error| self.error(&error))
     }
 
-    /// Counts the jobs of the queues in the hash. Also returns whether the limit leaves out some queues.
+    /// Counts the jobs of the queues in the hash, as far as the limit allows.
     pub(super) async fn count(
         &mut self,
         events: EventsOf,
-    ) -> Result<(Vec<Queue>, bool), CountError> {
+    ) -> Result<(Vec<Queue>, Coverage), CountError> {
         let mut entries = self.entries().await?;
-        entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
-        let is_truncated = entries.len() > MAX_COUNTED_QUEUES;
-        Ok((self.count_entries(entries, events).await?, is_truncated))
-    }
-
-    /// Returns the queues that people know under `name`, and that exist although they are not `listed`.
-    pub(super) async fn find_unlisted(
-        &mut self,
-        name: &str,
-        listed: &[String],
-    ) -> Result<Vec<String>, CountError> {
-        if name.len() > MAX_NAME {
-            return Ok(Vec::new());
+        let mark = entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
+        let limited =
+            count_limit::apply(&self.client.connection, &self.config.prefix, &mut entries);
+        let mut coverage = limited.await.map_err(|error| self.error(&error))?;
+        if mark != EMPTY {
+            coverage = Coverage::Part;
         }
-        let names = candidates(name, listed, self.framework);
-        let finder = QueueFinder::of_all(&self.config.prefix, None);
-        let found = finder.existing(&mut self.client.connection, names).await;
-        found.map_err(|error| self.error(&error))
+        Ok((self.count_entries(entries, events).await?, coverage))
     }
 
-    /// Counts the jobs of the queues that [`Self::find_unlisted`] returns.
-    pub(super) async fn count_unlisted(
+    /// Counts the jobs of the queues that people know under `name`, and of no others.
+    pub(super) async fn count_named(&mut self, name: &str) -> Result<Vec<Queue>, CountError> {
+        let entries = self.entries().await?;
+        if !entries.contains_key(SEARCHED) {
+            return Err(CountError::NotSearched);
+        }
+        let named = self.named(name, entries).await?;
+        if named.len() > limits::reply_bytes() / COUNT_BYTES {
+            return Err(self.error(&limits::exceeded("the number of tenants is").into()));
+        }
+        self.count_entries(named, EventsOf::AllQueues).await
+    }
+
+    /// Returns those of the `entries` that people know under `name`, and such queues that the hash lacks so far.
+    pub(super) async fn named(
         &mut self,
         name: &str,
-        listed: &[Queue],
-    ) -> Result<Vec<Queue>, CountError> {
-        let listed: Vec<_> = listed.iter().map(|queue| queue.name.clone()).collect();
-        let found = self.find_unlisted(name, &listed).await?;
-        let entries = found
-            .into_iter()
-            .map(|queue| (queue, "{}".to_owned()))
-            .collect();
-        self.count_entries(entries, EventsOf::AllQueues).await
+        mut entries: BTreeMap<String, String>,
+    ) -> Result<BTreeMap<String, String>, CountError> {
+        if let Some(error) = entries.remove(SEARCHED).filter(|mark| mark != EMPTY) {
+            return Err(CountError::Incomplete(error));
+        }
+        if name.len() > MAX_NAME {
+            return Ok(BTreeMap::new());
+        }
+        let listed: Vec<_> = entries.keys().cloned().collect();
+        let names = candidates(name, &listed, self.framework);
+        let finder = QueueFinder::of_all(&self.config.prefix);
+        let unlisted = finder.existing(&mut self.client.connection, names).await;
+        let unlisted = unlisted.map_err(|error| self.error(&error))?;
+
+        entries.retain(|queue, _| split_name(queue, self.framework).1 == name);
+        entries.extend(unlisted.into_iter().map(|queue| (queue, EMPTY.to_owned())));
+        Ok(entries)
     }
 
     async fn count_entries(
@@ -159,18 +177,14 @@ impl<'a> QueueStore<'a> {
         entries: BTreeMap<String, String>,
         events: EventsOf,
     ) -> Result<Vec<Queue>, CountError> {
-        let names: Vec<_> = entries
-            .keys()
-            .take(MAX_COUNTED_QUEUES)
-            .map(String::as_str)
-            .collect();
+        let names: Vec<_> = entries.keys().map(String::as_str).collect();
         let reads_events = |queue: &str| match events {
             EventsOf::AllQueues => true,
             EventsOf::JobQueues => !self.is_schedule_queue(queue),
         };
-        let mut connection = self.client.connection.clone();
+        let connection = &self.client.connection;
         let counted =
-            queue_state::count(&mut connection, &self.config.prefix, &names, reads_events).await;
+            queue_state::count(connection, &self.config.prefix, &names, reads_events).await;
         let counted = counted.map_err(|error| self.error(&error))?;
 
         let mut queues = Vec::with_capacity(counted.len());

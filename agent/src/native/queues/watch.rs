@@ -19,14 +19,15 @@ use jiff::Timestamp;
 use super::CountError;
 use super::backlog::stuck_and_failing::{failing_warnings, stuck_warning};
 use super::backlog::{self, Queue};
-use super::count_limit::MAX_FOUND_QUEUES;
+use super::count_limit::Coverage;
 use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
-use super::store::{EventsOf, QueueStore, SEARCHED};
+use super::store::{EMPTY, EventsOf, QueueStore, SEARCHED};
 use crate::bullmq::finder::QueueFinder;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
+use crate::limits;
 use crate::native::role_client::RoleError;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
@@ -137,7 +138,7 @@ async fn poll(
 
     // A full server takes no new names, but the known queues can still be counted.
     let searched = continue_search(state, &mut store, loaded).await;
-    let (mut queues, is_truncated) = match store.count(EventsOf::JobQueues).await {
+    let (mut queues, coverage) = match store.count(EventsOf::JobQueues).await {
         Ok(counted) => counted,
         Err(error) => {
             // A failed search comes first, because it may be why the hash has no names.
@@ -152,10 +153,10 @@ async fn poll(
     let totals = QueueReport::new(backlog::evaluate(&queues, framework, now), by_tenant).queues;
     let mut problems = warnings(&store, &queues, &totals, &loaded.file.cluster, now);
 
-    let requested = state.requests.carry_out(&mut store, &queues, now).await;
-    let removed = remove_old_jobs(&mut store, &queues, loaded).await;
+    let requested = state.requests.carry_out(&mut store, now).await;
+    let removed = remove_old_jobs(&mut store, state.finder.names(), &queues, loaded).await;
 
-    if is_truncated {
+    if coverage != Coverage::All {
         problems.push(queue_problem(loaded, "counted", &CountError::TooMany));
     }
     for (verb, result) in [
@@ -197,7 +198,7 @@ async fn continue_search(
             prefix,
             "searching for queues"
         );
-        state.finder = QueueFinder::of_all(prefix, Some(MAX_FOUND_QUEUES));
+        state.finder = QueueFinder::of_all(prefix).dropping_gone();
         state.keyspace = keyspace;
     }
     let finder = &mut state.finder;
@@ -206,21 +207,29 @@ async fn continue_search(
         finder.hurry();
     }
     let searched = finder.search(&mut store.client.connection).await;
-    searched.map_err(|error| store.error(&error))?;
-
-    let mut fields: Vec<_> = finder.names().iter().map(String::as_str).collect();
-    if finder.is_complete() {
-        fields.push(SEARCHED);
+    if let Err(error) = searched {
+        let failure = store.error(&error);
+        // The names in the hash must not pass for all queues.
+        if limits::is_exceeded(&error) {
+            let mut mark = redis::pipe();
+            mark.hset(store.key(), SEARCHED, failure.to_string());
+            store.write(&mark).await?;
+        }
+        return Err(failure);
     }
+
     let mut stored = store.entries().await?;
     let mut changes = redis::pipe();
-    for field in fields {
-        if stored.remove(field).is_none() {
-            changes.hset(store.key(), field, "{}").ignore();
+    for name in finder.names() {
+        if stored.remove(name).is_none() {
+            changes.hset(store.key(), name, EMPTY).ignore();
         }
     }
     // Only a complete search shows that the remaining queues are gone.
     if finder.is_complete() {
+        if stored.remove(SEARCHED).as_deref() != Some(EMPTY) {
+            changes.hset(store.key(), SEARCHED, EMPTY).ignore();
+        }
         for gone in stored.keys() {
             changes.hdel(store.key(), gone).ignore();
         }

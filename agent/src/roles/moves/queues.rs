@@ -81,7 +81,7 @@ impl Queues {
             },
             root: format!("{prefix}:"),
             version,
-            finder: QueueFinder::of_all(prefix, None),
+            finder: QueueFinder::of_all(prefix),
             prepared: BTreeMap::new(),
         }
     }

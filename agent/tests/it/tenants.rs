@@ -1,0 +1,155 @@
+//! Real agents serve an app with many tenants completely, and with few round trips to its Redis.
+
+use std::time::Duration;
+
+use cabloy_crds::job_report::Jobs;
+use cabloy_crds::queue_report::{FailedJobs, QueueReport};
+use cabloy_testkit::redis::Redis;
+use cabloy_testkit::wait;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use crate::harness::{Agent, SOON, Stage};
+use crate::proxy::Proxy;
+use crate::queues::{add_job, watching};
+
+/// Runs Lua for the queue `shop.<name>` of each tenant. It knows `root`, the start of the keys, and `tenant`.
+fn fill(server: &Redis, name: &str, tenants: u32, each: &str) {
+    let script = format!(
+        "for number = 1, {tenants} do
+           local tenant = 't' .. number
+           local root = 'bull_shop:queue:' .. tenant .. '||{name}:'
+           redis.call('SET', root .. 'id', 9) {each}
+         end"
+    );
+    let () = server.run(&["EVAL", &script, "0"]);
+}
+
+const MAIL: &str = "shop.queue.mail";
+
+const TWO_FAILED: &str = "for id = 1, 2 do
+    redis.call('ZADD', root .. 'failed', id, id)
+    redis.call('HSET', root .. id, 'timestamp', 1, 'failedReason', 'no ink') end";
+
+/// Returns a stage whose agents reach the queues through a proxy.
+async fn behind_proxy(server: &Redis) -> (Stage, Proxy) {
+    let proxy = Proxy::start(server.addr(), Duration::from_millis(30)).await;
+    let stage = watching("vona", server);
+    let client = json!({"host": "127.0.0.1", "port": proxy.addr().port(), "db": 0});
+    stage.files.role("queue", &client);
+    (stage, proxy)
+}
+
+async fn leader(stage: &Stage) -> Agent {
+    let agent = stage.agent("a").start();
+    agent
+        .until("the queues", |status| status.counted_queues.is_some())
+        .await;
+    agent
+}
+
+async fn read<T: DeserializeOwned>(agent: &Agent, path: &str) -> T {
+    let (_, text) = agent.get(path).await;
+    serde_json::from_str(&text).expect(&text)
+}
+
+fn retry_all(stage: &Stage) {
+    stage.files.edit(|file| {
+        file["queues"]["moreRequests"] =
+            json!([{"jobs": {"queue": "shop.mail"}, "until": "1970-01-01T00:00:01Z"}]);
+    });
+}
+
+async fn retried(agent: &Agent) -> u64 {
+    let status = agent
+        .until("the receipt", |status| !status.job_receipts.is_empty())
+        .await;
+    status.job_receipts[0].count
+}
+
+/// Returns the number of calls of a command, also by scripts.
+fn calls(server: &Redis, command: &str) -> u64 {
+    let stats: String = server.run(&["INFO", "commandstats"]);
+    let Some((_, rest)) = stats.split_once(&format!("cmdstat_{command}:calls=")) else {
+        return 0;
+    };
+    rest.split(',').next().unwrap().parse().unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_tenant_is_left_out_beyond_the_limit_of_counted_queues() {
+    let server = Redis::start();
+    fill(&server, "shop.queue.export", 700, "");
+    fill(&server, "shop.queue.render", 700, "");
+    fill(&server, MAIL, 700, TWO_FAILED);
+    let stage = watching("vona", &server);
+    let agent = leader(&stage).await;
+
+    let failed: FailedJobs = read(&agent, "/queues/failed?name=shop.mail").await;
+    assert_eq!(failed.total, 1_400);
+    let mail: QueueReport = read(&agent, "/queues?name=shop.mail").await;
+    assert_eq!((mail.queues[0].failed, mail.problem), (1_400, None));
+    // The queues that are left out have no backlog, so this 0 is true.
+    let all: QueueReport = read(&agent, "/queues").await;
+    assert!(all.backlog == 0 && all.problem.is_some(), "{all:?}");
+
+    retry_all(&stage);
+    assert_eq!(retried(&agent).await, 1_400);
+    // This is the last name of all.
+    add_job(&server, "t9||shop.queue.render");
+    wait::until("the busy queues", SOON, async || {
+        read::<QueueReport>(&agent, "/queues").await.backlog == 1_401
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lists_and_requests_take_fewer_round_trips_than_the_app_has_tenants() {
+    let server = Redis::start();
+    fill(&server, MAIL, 200, TWO_FAILED);
+    let (stage, proxy) = behind_proxy(&server).await;
+    let agent = leader(&stage).await;
+
+    for (path, listed) in [
+        ("/queues/failed?name=shop.mail", 100),
+        ("/queues/failed?name=shop.mail&match=ink", 100),
+        ("/queues/jobs?name=shop.mail&id=2", 200),
+        ("/queues/jobs?name=shop.mail", 0),
+    ] {
+        let before = proxy.round_trips();
+        let answer: serde_json::Value = read(&agent, path).await;
+        assert_eq!(answer["jobs"].as_array().unwrap().len(), listed, "{path}");
+        let round_trips = proxy.round_trips() - before;
+        assert!(round_trips < 60, "{path}: {round_trips}");
+    }
+
+    let before = proxy.round_trips();
+    retry_all(&stage);
+    assert_eq!(retried(&agent).await, 400);
+    let round_trips = proxy.round_trips() - before;
+    assert!(round_trips < 100, "{round_trips}");
+    let open: Jobs = read(&agent, "/queues/jobs?name=shop.mail").await;
+    let ids: Vec<_> = open.jobs.iter().map(|job| job.id.as_str()).collect();
+    assert_eq!(ids, ["1"; 10], "the tenants take turns");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_backlog_of_one_queue_reads_no_other_queue() {
+    let server = Redis::start();
+    fill(&server, "shop.queue.render", 300, "");
+    add_job(&server, "t1||shop.queue.mail");
+    let stage = watching("vona", &server);
+    let agent = leader(&stage).await;
+
+    // The leader's own count may fall into one request, but not into each.
+    wait::until("a count of one queue", SOON, async || {
+        let () = server.run(&["CONFIG", "RESETSTAT"]);
+        let report: QueueReport = read(&agent, "/queues?name=shop.mail").await;
+        assert_eq!(report.backlog, 1);
+        let [lists, checks] = ["llen", "exists"].map(|command| calls(&server, command));
+        ((1..10).contains(&lists) && checks < 10)
+            .then_some(())
+            .ok_or(format!("{lists} LLEN, {checks} EXISTS"))
+    })
+    .await;
+}
