@@ -2,8 +2,11 @@
 
 use super::yaml::{Content, Node};
 
-/// Characters of Chinese input methods that look like those of YAML.
-const FULL_WIDTH: [(char, &str); 5] = [
+const NO_BREAK_SPACE: char = '\u{a0}';
+
+/// Characters of web pages and of Chinese input methods that look like those of YAML.
+const FULL_WIDTH: [(char, &str); 6] = [
+    (NO_BREAK_SPACE, "a plain space"),
     ('：', "':' and a space"),
     ('\u{3000}', "a plain space"),
     ('，', "','"),
@@ -62,14 +65,14 @@ pub(super) fn full_width(text: &str, line: usize) -> Option<(usize, String)> {
             let (found, instead) = FULL_WIDTH
                 .iter()
                 .find(|(character, _)| code.contains(*character))?;
-            Some((
-                number,
-                format!(
-                    "the full-width character '{found}' (U+{:04X}) has no meaning in YAML: write \
-             {instead}",
-                    u32::from(*found)
-                ),
-            ))
+            let name = match *found {
+                NO_BREAK_SPACE => "no-break space".to_owned(),
+                _ => format!("full-width character '{found}'"),
+            };
+            let code = u32::from(*found);
+            let message =
+                format!("the {name} (U+{code:04X}) has no meaning in YAML: write {instead}");
+            Some((number, message))
         })
 }
 

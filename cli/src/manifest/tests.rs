@@ -149,6 +149,11 @@ fn a_mistake_is_reported_with_its_line_and_what_to_write() {
             "f:12: a value that begins with @ needs quotes",
         ),
         (
+            "    port",
+            "\u{a0}   port",
+            "f:7: the no-break space (U+00A0)",
+        ),
+        (
             "framework: ",
             "framework：",
             "f:6: the full-width character '：' (U+FF1A)",
