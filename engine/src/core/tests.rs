@@ -642,6 +642,24 @@ fn throttled_schedules_share_a_round_of_claims_but_wait_only_a_moment_for_it() {
 }
 
 #[test]
+fn the_wait_for_other_calls_begins_when_a_late_run_is_opened() {
+    let mut two = AgentFile::clone(&file(&[]));
+    two.app.max_concurrent_calls = 1;
+    two.schedules.push(Schedule {
+        name: "other".into(),
+        ..two.schedules[0].clone()
+    });
+    let mut term = Term::start(Arc::new(two), Records::new(), 500);
+    term.step(Event::GateOpen);
+    term.take();
+    term.wake(1_900);
+    term.take();
+    let delays = term.core.schedules().filter_map(|status| status.delayed);
+    let since: Vec<_> = delays.map(|delayed| delayed.due).collect();
+    assert_eq!(since, [at(1_900)]);
+}
+
+#[test]
 fn after_a_late_start_one_tick_waits_and_further_ones_are_skipped() {
     let first = Term::scheduled();
     let mut late = Term::start(file(&[]), first.records.clone(), 1_900);

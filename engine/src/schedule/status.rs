@@ -110,12 +110,13 @@ impl ActiveSchedule {
     /// Returns the first tick that has not reached its target.
     fn delayed(&self) -> Option<DelayedTick> {
         self.ticks().find_map(|(tick, open)| {
-            let cause = match open.run.outcome() {
-                Some(outcome) if open.was_not_delivered() => outcome.message.to_string(),
-                _ if open.is_throttled() => THROTTLED_CAUSE.to_owned(),
+            let due = self.timetable.due(tick);
+            let (due, cause) = match open.run.outcome() {
+                Some(outcome) if open.was_not_delivered() => (due, outcome.message.to_string()),
+                // The delay before the run was opened has another cause, such as an outage of Redis.
+                _ if open.is_throttled() => (due.max(open.opened_at), THROTTLED_CAUSE.to_owned()),
                 _ => return None,
             };
-            let due = self.timetable.due(tick);
             Some(DelayedTick { due, cause })
         })
     }
