@@ -2501,7 +2501,7 @@ spec:
                     state:
                       description: |-
                         `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled`,
-                        `Ended` or `NoPod`.
+                        `Cancelled`, `Ended` or `NoPod`.
                       nullable: true
                       type: string
                   required:
@@ -2625,7 +2625,7 @@ spec:
                     state:
                       description: |-
                         `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled`,
-                        `Ended` or `NoPod`.
+                        `Cancelled`, `Ended` or `NoPod`.
                       nullable: true
                       type: string
                   required:

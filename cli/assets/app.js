@@ -4,8 +4,8 @@ const rest = document.currentScript.dataset.every * 1000;
 /** Time in which the dashboard answers, even if the cluster hangs. */
 const ANSWER_MS = 10_000;
 
-/** Time without an answer after which every page turns grey, however seldom it refreshes. */
-const MAX_AGE_MS = 15_000;
+/** Status of a page that says why the state cannot be read. */
+const UNAVAILABLE = 502;
 
 /** Time after which a request is given up, so that the next one can start. */
 const TIMEOUT_MS = 60_000;
@@ -54,6 +54,28 @@ function update(node, next) {
   }
 }
 
+/**
+ * @param {string[]} selectors Parts of the page. An error page may lack some.
+ * @param {Document} next
+ */
+function updateParts(selectors, next) {
+  for (const selector of selectors) {
+    const part = document.querySelector(selector);
+    const wanted = next.querySelector(selector);
+    if (part && wanted) update(part, wanted);
+  }
+}
+
+/**
+ * Keeps the last state, and adds why there is no newer one.
+ * @param {Document} errorPage
+ */
+function showError(errorPage) {
+  updateParts(['#outage'], errorPage);
+  const parts = [...errorPage.querySelectorAll('#error-page h1, #error-page pre')];
+  document.getElementById('error').textContent = parts.map(part => part.textContent).join(' ');
+}
+
 async function refresh() {
   const address = location.href;
   try {
@@ -61,11 +83,20 @@ async function refresh() {
     const headers = { accept: 'text/html' };
     const answer = await fetch(address, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (answer.status === 403) location.reload();
-    if (!answer.ok) throw answer.status;
     const next = new DOMParser().parseFromString(await answer.text(), 'text/html');
     // The user has typed another filter in the meantime.
     if (address !== location.href) return;
-    for (const part of ['main', 'footer']) update(document.querySelector(part), next.querySelector(part));
+    // A proxy has answered in place of the dashboard.
+    if (!next.querySelector('#outage')) throw answer.status;
+
+    if (document.querySelector('#error-page')) {
+      // The page that was asked for has its own title and its own interval.
+      if (answer.status !== UNAVAILABLE) return location.reload();
+    } else if (!answer.ok) {
+      showError(next);
+      throw answer.status;
+    }
+    updateParts(['main', 'footer'], next);
     refreshedAt = Date.now();
     document.body.classList.remove('stale');
   } catch {
@@ -80,7 +111,7 @@ async function keepCurrent() {
 
 // A page also ages without an error: its request hangs, its tab is hidden, or the computer sleeps.
 function markIfOld() {
-  if (Date.now() - refreshedAt > Math.min(rest + ANSWER_MS, MAX_AGE_MS)) document.body.classList.add('stale');
+  if (Date.now() - refreshedAt > rest + ANSWER_MS) document.body.classList.add('stale');
 }
 
 if (rest) {

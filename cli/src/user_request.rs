@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::anyhow;
 use cabloy_crds::suspension::{Suspension, Suspensions, covers};
 use cabloy_crds::task_id::TaskId;
+use cabloy_crds::texts::{EN, fill};
 use cabloy_crds::{
     CabloyCluster,
     agent_config::Schedule as Plan,
@@ -27,6 +28,7 @@ use crate::format;
 use crate::lookup::{find, select};
 use crate::model::app::validated;
 use crate::model::schedule::next_ticks;
+use crate::suspension::suspended_by_manifest;
 
 /// Request of a user. Agents run each id once, so a repeated request does no harm.
 #[derive(Clone, Debug)]
@@ -144,6 +146,9 @@ pub fn edit(
             "the operator changes nothing while annotation {PAUSED} is \"true\": remove it first"
         )));
     }
+    if let UserRequest::Resume(names @ Names::These(_)) = request {
+        check_resumable(cluster, names)?;
+    }
     let known = names(cluster, now);
     let (annotation, parts) = match request {
         UserRequest::Add(request) => {
@@ -178,6 +183,16 @@ pub fn edit(
     };
     check(cluster, &edit, now)?;
     Ok(edit)
+}
+
+/// Refuses to resume a schedule that the manifest suspends, because an annotation cannot override that.
+fn check_resumable(cluster: &CabloyCluster, names: &Names) -> Result<(), Failure> {
+    let held = suspended_by_manifest(cluster, names);
+    if held.is_empty() {
+        return Ok(());
+    }
+    let why = fill(EN.suspended_by_manifest, &[&held.join(", ")]);
+    Err(Failure::No(anyhow!(why)))
 }
 
 /// Returns the schedule called `name` among the `known` ones, or all its shards.
@@ -368,7 +383,8 @@ fn check(cluster: &CabloyCluster, edit: &Edit, now: Timestamp) -> Result<(), Fai
     }
 }
 
-fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Failure> {
+/// Checks that the schedule had a tick at this time.
+pub fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<(), Failure> {
     let before = tick.checked_sub(1.nanosecond());
     if tick < now && before.is_ok_and(|before| next_ticks(schedule, before, 1) == [tick]) {
         return Ok(());
@@ -582,6 +598,18 @@ mod tests {
         let per_pod = UserRequest::Add(Request::Rerun("warm-up".into(), "a".into()));
         let per_pod = refusal(json!({}), &per_pod);
         assert!(per_pod.contains("restart the pods"), "{per_pod}");
+    }
+
+    #[test]
+    fn a_schedule_that_the_manifest_suspends_is_not_resumed_by_name() {
+        let mut resource = shop(&json!({ SUSPEND: "*" }));
+        resource.spec.schedules[1].suspend = Some(true);
+        let resume = |names| edit(&resource, &UserRequest::Resume(names), now());
+        assert_eq!(
+            resume(these(&["restock"])).unwrap_err().to_string(),
+            "the manifest has `suspend: true` for restock: change it there"
+        );
+        assert_eq!(resume(Names::All).unwrap().value, None);
     }
 
     #[test]

@@ -10,6 +10,7 @@ pub mod access;
 mod action;
 mod activity;
 mod admission;
+mod back;
 mod cache;
 mod failed_jobs;
 mod frame;
@@ -94,6 +95,7 @@ impl Dashboard {
             source,
             apps: Mutex::default(),
             accepted_at: Mutex::default(),
+            sent_at: Mutex::default(),
         });
         Ok(Self { listener, shared })
     }

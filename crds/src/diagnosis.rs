@@ -230,7 +230,9 @@ fn cause_of_no_leader(findings: &[Finding], agents: &[&AgentStatus]) -> Option<u
     })
 }
 
-fn has_quorum(election: &ElectionStatus) -> bool {
+/// Returns whether an agent can use enough masters to be elected.
+#[must_use]
+pub fn has_quorum(election: &ElectionStatus) -> bool {
     let usable = election.masters.iter().filter(|master| {
         let problem = master.problem.as_ref();
         master.reachable && problem.is_none_or(|problem| !problem.reason.has(Trait::Blocks))

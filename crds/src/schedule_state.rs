@@ -43,6 +43,8 @@ pub enum Health {
     Suspended,
     /// The first run is open, or a run is being retried.
     Running,
+    /// Each run so far was cancelled.
+    Cancelled,
     /// No tick was due so far.
     NotRunYet,
     /// A native schedule has reached its `limit` or its `endDate`.
@@ -51,7 +53,7 @@ pub enum Health {
 
 impl Health {
     /// All states, with their name in the status and in metrics. `texts` has their words for people.
-    const NAMES: [(Self, &'static str); 12] = [
+    const NAMES: [(Self, &'static str); 13] = [
         (Self::Ok, "Ok"),
         (Self::Failed, "Failed"),
         (Self::Unknown, "Unknown"),
@@ -62,6 +64,7 @@ impl Health {
         (Self::Disabled, "Disabled"),
         (Self::Suspended, "Suspended"),
         (Self::Running, "Running"),
+        (Self::Cancelled, "Cancelled"),
         (Self::NotRunYet, "NotRunYet"),
         (Self::Ended, "Ended"),
     ];
@@ -184,6 +187,8 @@ pub struct Evidence<'a> {
     pub is_suspended: bool,
     /// Whether the workloads have a pod.
     pub has_pod: bool,
+    /// Whether an agent leads, as far as the observer knows. It may be unable to reach that agent.
+    pub has_leader: bool,
     /// Current report of the leader.
     pub report: Option<&'a ScheduleStatus>,
     /// Status of the resource.
@@ -197,6 +202,7 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
         name,
         is_suspended,
         has_pod,
+        has_leader,
         report,
         stored,
     } = evidence;
@@ -214,10 +220,18 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
         return Evaluation::problem(Health::NoPod, ProblemKind::NoPod, message.to_owned());
     }
 
-    match (report, stored) {
-        (Some(report), _) => evaluate_with_report(name, report, now),
-        (None, Some(stored)) => evaluate_stored(name, stored, now),
-        (None, None) => not_reported(name),
+    if let Some(report) = report {
+        return evaluate_with_report(name, report, now);
+    }
+    let Some(stored) = stored else {
+        return not_reported(name);
+    };
+    let evaluation = evaluate_stored(name, stored, now);
+    // A known problem stays true without a leader. A success says nothing of the next tick.
+    if has_leader || evaluation.needs_attention() {
+        evaluation
+    } else {
+        not_reported(name)
     }
 }
 
@@ -339,6 +353,7 @@ fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
         }
         (Some(_), None) => Evaluation::plain(Health::Ok),
         (None, None) if is_open => Evaluation::plain(Health::Running),
+        (None, None) if !report.results.is_empty() => Evaluation::plain(Health::Cancelled),
         (None, None) => Evaluation::plain(Health::NotRunYet),
     }
 }

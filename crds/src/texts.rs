@@ -101,6 +101,23 @@ texts! {
     explain_dismiss: "The failed or missed ticks leave the list and never run. Do this if a later \
                       run or a person has done their work. The history keeps them.",
         "失败或错过的调度将从列表中移除，不再执行。如果之后的执行或人工已经完成了这些工作，请这样做。历史记录仍会保留它们。";
+    run_failed_tick: "Repeat this tick", "重新执行这次调度";
+    explain_failed_tick: "This tick runs again, and no other one. It keeps its key, so finished \
+                          shards and tenants are left out.",
+        "只重新执行这一次调度。它沿用原来的键，因此已完成的分片和租户不会重复。";
+    ticks_to_repeat: "Ticks to repeat", "将重新执行的调度";
+    ticks_to_dismiss: "Ticks to dismiss", "将忽略的调度";
+    runs_to_cancel: "Runs to cancel", "将取消的执行";
+    shards_to_run: "Shards to run, each with its own call", "将执行的分片（各调用一次）";
+    to_suspend: "Schedules to suspend", "将暂停的任务";
+    to_resume: "Schedules to resume", "将恢复的任务";
+    no_failed_tick: "No such tick is listed as failed or missed.", "失败或错过的列表中没有这样的调度。";
+    is_suspended_already: "There is no schedule to suspend.", "没有可以暂停的任务。";
+    is_not_suspended: "There is no schedule to resume.", "没有可以恢复的任务。";
+    suspended_by_manifest: "the manifest has `suspend: true` for {0}: change it there",
+        "资源清单为 {0} 设置了 `suspend: true`：请在清单中修改";
+    sent_before: "You made such a request {0}. If you confirm, you make another one.",
+        "你在 {0}已提交过这样的请求。再次确认会提交一个新的请求。";
     failed_ticks: "failed or missed", "失败或错过";
     run_past_tick: "Run a past tick again", "重新执行历史调度";
     suspend: "Suspend", "暂停";
@@ -389,6 +406,13 @@ texts! {
         ],
         ["。因此，{0} 个任务无法执行"; 2];
     not_repeated: "{0} failed or missed, up to {1}", "有 {0}失败或错过，最近一次是 {1}";
+    unlisted: "{0} failed or missed earlier, and no longer on the list: run them again from the \
+               history, and then dismiss them",
+        "更早还有 {0}失败或错过，已不在列表中：请从调度日志中重新执行，然后忽略它们";
+    missed_since: "{0}, the first at {1}", "{0}，第一次是 {1}";
+    history_is_cut: "Dotted line: the history no longer has all runs of that time.",
+        "虚线：历史记录已不再保留该时段的全部执行。";
+    complete_since: "Runs before {0} may have left the history", "{0} 之前的执行可能已不在历史记录中";
     suspended_by: "suspended by {0} at {1}", "由 {0} 于 {1} 暂停";
     times_in: "Times are in {0}.", "时区：{0}。";
     older_runs: "{0} older runs are left out.", "另有 {0} 条更早的记录未列出。";
@@ -477,6 +501,18 @@ texts! {
 }
 
 impl Texts {
+    /// Returns a number of ticks.
+    #[must_use]
+    pub fn ticks(&self, count: u64) -> String {
+        fill(self.ticks[usize::from(count != 1)], &[&count])
+    }
+
+    /// Says how many failed ticks a repair leaves out. `None` if there are none.
+    #[must_use]
+    pub fn unlisted_ticks(&self, count: u64) -> Option<String> {
+        (count > 0).then(|| fill(self.unlisted, &[&self.ticks(count)]))
+    }
+
     /// Returns the error of a job, and what it means if the job has stalled.
     #[must_use]
     pub fn job_error(&self, failure: &JobFailure) -> String {
@@ -515,6 +551,7 @@ impl Texts {
             Health::Disabled => self.disabled,
             Health::Suspended => self.suspended,
             Health::Running => self.running,
+            Health::Cancelled => self.cancelled,
             Health::NotRunYet => self.never,
             Health::Ended => self.ended,
         }

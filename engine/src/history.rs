@@ -49,11 +49,18 @@ pub fn of_startup(run: &Run, revision: &str, finished: &FinishedRun) -> Row {
     with_attempt(row, run)
 }
 
-/// Returns the rows of `count` missed ticks. `latest` has the last of them, the oldest first.
-pub(crate) fn of_missed(latest: impl IntoIterator<Item = Timestamp>, count: u64) -> Vec<Row> {
+/// Returns the rows of `count` missed ticks from `first` on. `latest` has the last of them, the oldest first.
+pub(crate) fn of_missed(
+    first: Timestamp,
+    latest: impl IntoIterator<Item = Timestamp>,
+    count: u64,
+) -> Vec<Row> {
     let latest = latest.into_iter();
     if count <= MAX_MISSED_ROWS as u64 {
         return latest.map(|tick| Row::missed(tick, 1)).collect();
     }
-    Vec::from_iter(latest.last().map(|last| Row::missed(last, count)))
+    Vec::from_iter(latest.last().map(|last| Row {
+        period_ms: elapsed(first, last).as_millis().try_into().ok(),
+        ..Row::missed(last, count)
+    }))
 }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::activity::{Activity, MAX_ROWS, Query};
+use cabloy_crds::activity::{Activity, Lane, MAX_ROWS, Query};
 use cabloy_crds::agent_config::{AgentFile, RunHistory};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::history::{History, Row};
@@ -250,7 +250,15 @@ impl HistoryLog {
                     activity.add_lane(name, lane);
                 }
             }
-            activity.add(query, name, combine(texts, limits, now));
+            let rows = combine(texts, limits, now);
+            if let Some(since) = complete_since(&rows, limits, now).filter(|at| *at > query.since) {
+                let cut = Lane {
+                    complete_since: Some(since),
+                    ..Lane::default()
+                };
+                activity.add_lane(name, cut);
+            }
+            activity.add(query, name, rows);
             // Nothing else in this loop waits, and the agent's other tasks must not.
             tokio::task::yield_now().await;
         }
@@ -471,6 +479,27 @@ fn combine(texts: BTreeSet<String>, limits: RunHistory, now: Timestamp) -> Vec<R
     rows.truncate(recent.max(retention.min_rows as usize));
     cap(&mut rows, limits);
     rows
+}
+
+/// Returns the time before which the limits may have dropped rows. `rows` has the newest first.
+fn complete_since(rows: &[Row], limits: RunHistory, now: Timestamp) -> Option<Timestamp> {
+    let last_of_full_list = |of_failures: bool| {
+        let last = rows
+            .iter()
+            .filter(|row| row.result.is_failure() == of_failures)
+            .nth((limits.runs as usize).saturating_sub(1))?;
+        Some(last.end)
+    };
+    let oldest_ms = Retention::new(limits, Memory::Ample).oldest_ms(now);
+    // The default age exceeds each period of the dashboard, and keeps the last rows.
+    let expired = match limits.max_age_ms {
+        Some(_) => Timestamp::from_millisecond(oldest_ms).ok(),
+        None => None,
+    };
+    [last_of_full_list(true), last_of_full_list(false), expired]
+        .into_iter()
+        .flatten()
+        .max()
 }
 
 /// Keeps the newest failures and the newest other rows.

@@ -37,6 +37,7 @@ fn evaluated(report: &ScheduleStatus) -> Evaluation {
         name: &report.name,
         is_suspended: false,
         has_pod: true,
+        has_leader: true,
         report: Some(report),
         stored: None,
     };

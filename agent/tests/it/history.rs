@@ -557,6 +557,10 @@ async fn selection_equals_a_whole_read(stage: Stage) {
         });
         rows.push(run(Verdict::Done, 200));
         rows.extend((300..330).map(|age| run(Verdict::Missed, age)));
+        rows.push(Row {
+            period_ms: Some(22 * 60_000),
+            ..run(Verdict::Missed, 340)
+        });
         store(&stage.redis[0], name, &rows);
         for behind in &stage.redis[1..] {
             store(behind, name, &rows[..100]);
@@ -589,6 +593,31 @@ async fn the_list_of_all_runs_is_exact_with_late_double_and_expired_rows() {
 async fn redis_5_gives_the_same_list_of_all_runs() {
     let redis = Redis::builder().binary(require!(Version::V5_0.program()));
     selection_equals_a_whole_read(Stage::with(vec![redis.start()])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_timeline_says_where_a_full_history_ends() {
+    let stage = Stage::new(1);
+    let now = Timestamp::now();
+    // The oldest lists get no row into the answer, so only the script sees them.
+    let names: Vec<_> = (0..8).map(|index| format!("job-{index}")).collect();
+    let mut expected = Vec::new();
+    for (index, name) in (0_i64..).zip(&names) {
+        let count = if index == 3 { 199 } else { 200 };
+        let run = |age: i64| past_run(Verdict::Done, now, index * 300 + age);
+        let rows: Vec<_> = (0..count).rev().map(run).collect();
+        store(&stage.redis[0], name, &rows);
+        expected.push((count == 200).then_some(rows[0].end));
+    }
+
+    let agent = reader(&stage, &names).await;
+    let read = activity(&agent, &period(now - SignedDuration::from_hours(1), now)).await;
+    let ends: Vec<_> = read
+        .lanes
+        .values()
+        .map(|lane| lane.complete_since)
+        .collect();
+    assert_eq!(ends, expected);
 }
 
 #[tokio::test(flavor = "multi_thread")]

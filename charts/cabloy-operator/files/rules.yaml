@@ -69,7 +69,7 @@ groups:
             cabloy_agent_schedule_failing{namespace!="", cabloy_io_cluster!=""}
           )
           or group by (namespace, cabloy_io_cluster, schedule) (
-            cabloy:schedule_state{namespace!="", state!~"Ok|Running|NotRunYet|Suspended|Ended"}
+            cabloy:schedule_state{namespace!="", state!~"Ok|Running|Cancelled|NotRunYet|Suspended|Ended"}
             and on (namespace, cabloy_io_cluster) cabloy:leader == 1
           )
           or (

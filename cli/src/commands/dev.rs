@@ -125,7 +125,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let width = subject_width(session.file());
     let print = |line: &Line| print(line, width);
     let signing_key_file = signing_key();
-    let (state, app) = watch::channel(app_state::app(session.cluster(), &BTreeMap::new(), started));
+    let (state, app) = watch::channel(app_state::app(&session, &BTreeMap::new(), started));
     let (requests, mut received) = mpsc::channel::<LaptopRequest>(1);
     let (leads, leader) = watch::channel(None);
     let source = Source::Laptop(source::Laptop {
@@ -174,7 +174,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                 let lines = log.new_lines(&status, session.file());
                 let lines = with_answers(lines, &mut log, agents.leader(), session.file()).await;
                 lines.iter().for_each(print);
-                let app = app_state::app(session.cluster(), &status, Timestamp::now());
+                let app = app_state::app(&session, &status, Timestamp::now());
                 log.new_states(&app.schedules).iter().for_each(print);
                 state.send_replace(app);
             }

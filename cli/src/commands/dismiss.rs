@@ -72,6 +72,10 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
         for line in failed.lines(&EN, &zone) {
             terminal::print(&format!("dismissed: {line}\n"));
         }
+        if failed.unlisted > 0 {
+            let ticks = EN.ticks(failed.unlisted);
+            terminal::print(&format!("dismissed: {ticks} that the list had dropped\n"));
+        }
         return Ok(());
     }
 

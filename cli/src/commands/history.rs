@@ -150,7 +150,10 @@ fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<Styled> {
         Verdict::Done => None,
         Verdict::Missed => Some(match row.ticks {
             Some(ticks) => {
-                format!("{ticks} ticks up to this one: no agent could start them in time")
+                let from = row
+                    .first_missed()
+                    .map_or_default(|first| format!(" from {}", format::tick(first, zone, local)));
+                format!("{ticks} ticks{from} up to this one: no agent could start them in time")
             }
             None => row.message.clone(),
         }),

@@ -1,6 +1,5 @@
 //! `cabloy resume`: starts suspended schedules again.
 
-use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
 
 use crate::exit_code::Failure;
@@ -12,12 +11,6 @@ pub async fn run(args: SuspendArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;
     let resource = cluster.resource().await?;
     let still_suspended = suspended_by_manifest(&resource, &args.names());
-    if !still_suspended.is_empty() && !args.all {
-        return Err(Failure::No(anyhow!(
-            "the manifest has `suspend: true` for {}: change it there",
-            still_suspended.join(", ")
-        )));
-    }
     cluster.request(&UserRequest::Resume(args.names())).await?;
     await_leader(&cluster, &args, Action::Resume).await?;
     terminal::print(&format!("{} no longer suspended.\n", args.subject()));

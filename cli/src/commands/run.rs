@@ -5,6 +5,7 @@ mod progress;
 use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
+use cabloy_crds::CabloyCluster;
 use cabloy_crds::diagnosis::log_arguments;
 use cabloy_crds::duration::{self, InvalidDuration};
 use cabloy_crds::request::{Request, new_id, unused_id};
@@ -49,8 +50,9 @@ pub struct RunArgs {
     /// End of that range. A tick at this time does not run
     #[arg(long, value_name = "TIME", requires = "from")]
     to: Option<String>,
-    /// List the failed and missed ticks, and repeat them. Finished shards and tenants do not run again
-    #[arg(long, conflicts_with_all = ["tick", "from", "to"])]
+    /// List the failed and missed ticks, and repeat them. Finished shards and tenants do not run again.
+    /// With --tick, only that one
+    #[arg(long, conflicts_with_all = ["from", "to"])]
     failed: bool,
     /// Only list them
     #[arg(long, requires = "failed")]
@@ -95,11 +97,20 @@ impl RunArgs {
     }
 
     /// Asks a person whether to repeat ticks that a later success may have covered. A script is not asked.
-    async fn confirm_repeat(&self) -> Result<bool, Failure> {
+    async fn confirm_repeat(&self, runs: usize) -> Result<bool, Failure> {
         if self.yes || self.output.is_some() || !terminal::is_interactive() {
             return Ok(true);
         }
-        terminal::confirm("Their work may be done twice. Run all of these ticks?").await
+        let ticks = EN.ticks(runs as u64);
+        terminal::confirm(&format!("Their work may be done twice. Run {ticks}?")).await
+    }
+
+    /// Says how many failed ticks a repair leaves out, and where they are.
+    fn left_out(&self, repair: &Repair<'_>) -> Option<String> {
+        let unlisted = EN.unlisted_ticks(repair.unlisted)?;
+        let history = format!("history {} --failed", quoted(&self.name));
+        let history = self.cluster.command(&history);
+        Some(format!("{unlisted}; list them: {history}"))
     }
 
     fn print_result(&self, id: &str, state: &str, message: &str) -> Result<(), Failure> {
@@ -130,24 +141,32 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut request = request(&args.name, tick, range, id.clone())?;
     let resource = cluster.resource().await?;
     let mut runs = None;
+    let mut left_out = None;
     if args.failed {
         let app = read_with_leader(&cluster, &args.name).await?;
-        let repair = Repair::find(&app, &args.name)?;
+        let repair = select_repair(&app, &resource, &args.name, tick)?;
+        left_out = args.left_out(&repair);
+        let lines = repair.lines(&EN, &zone);
+        for line in &lines {
+            args.print(&format!("{}: {line}", EN.failed_ticks));
+        }
+        if args.dry_run && (left_out.is_some() || !lines.is_empty()) {
+            left_out.iter().for_each(|text| args.print(text));
+            let lines: Vec<_> = lines.into_iter().chain(left_out).collect();
+            return args.print_result(&id, "Listed", &lines.join("\n"));
+        }
         let Some((from, to)) = repair.period() else {
+            if let Some(left_out) = left_out {
+                return Err(Failure::No(anyhow!("nothing was run: {left_out}")));
+            }
             args.print(&format!(
                 "no tick of {} has failed or was missed, so nothing runs",
                 args.name
             ));
             return args.print_result(&id, "Done", "no tick is undone");
         };
-        let lines = repair.lines(&EN, &zone);
-        for line in &lines {
-            args.print(&format!("{}: {line}", EN.failed_ticks));
-        }
-        if args.dry_run {
-            return args.print_result(&id, "Listed", &lines.join("\n"));
-        }
-        if repair.may_be_covered() && !args.confirm_repeat().await? {
+        left_out.iter().for_each(|text| args.print(text));
+        if repair.may_be_covered() && !args.confirm_repeat(repair.runs()).await? {
             let dismiss = args
                 .cluster
                 .command(&format!("dismiss {}", quoted(&args.name)));
@@ -175,13 +194,37 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
     args.print(&format!("asked for, as {id}"));
     warn_if_operator_is_down(&cluster).await;
     if args.no_wait {
-        return args.print_result(&id, "Requested", "");
+        return args.print_result(&id, "Requested", left_out.as_deref().unwrap_or_default());
     }
     let result = Box::pin(async {
         let tracker = ProgressTracker::new(&request, &resource)?.expecting(runs);
-        follow(&args, &cluster, &request, tracker).await
+        follow(&args, &cluster, &request, tracker, left_out.as_deref()).await
     });
     await_result(&args, &id, result).await
+}
+
+/// Returns the failed ticks of a schedule, or only `tick`.
+fn select_repair<'a>(
+    app: &'a App,
+    resource: &CabloyCluster,
+    name: &str,
+    tick: Option<Timestamp>,
+) -> Result<Repair<'a>, Failure> {
+    let all = Repair::find(app, name)?;
+    let Some(tick) = tick else {
+        return Ok(all);
+    };
+    if all.surrounds(tick) {
+        let plan = user_request::plan(resource, name, app.read_at)?;
+        user_request::check_tick(&plan, tick, app.read_at)?;
+    }
+    let one = all.only(tick);
+    if one.runs() == 0 {
+        return Err(Failure::No(anyhow!(
+            "this tick of {name} is not listed as failed or missed: remove --failed to run it again"
+        )));
+    }
+    Ok(one)
 }
 
 /// Waits for the result of a stored request. Only a run that has failed ends with the code of a failure.
@@ -208,12 +251,13 @@ async fn await_result(
     Err(Failure::Pending(format!("{why}\n{advice}")))
 }
 
-/// Prints the progress of a request until its end.
+/// Prints the progress of a request until its end. `left_out` names the failed ticks that it does not repeat.
 async fn follow(
     args: &RunArgs,
     cluster: &Cluster,
     request: &Request,
     mut tracker: ProgressTracker<'_>,
+    left_out: Option<&str>,
 ) -> Result<(), Failure> {
     if args.output.is_none() {
         tracker.zone = Some(format::local_zone());
@@ -254,7 +298,8 @@ async fn follow(
                         print(&bar);
                     }
                     print("ok");
-                    return args.print_result(id, "Done", "");
+                    left_out.into_iter().for_each(print);
+                    return args.print_result(id, "Done", left_out.unwrap_or_default());
                 }
                 Progress::Needless(why) => {
                     print(&format!("ok: {why}"));

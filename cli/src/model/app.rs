@@ -8,7 +8,7 @@ use cabloy_crds::{
         AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
     },
     agent_version::{OLDEST_AGENT, is_unsupported},
-    diagnosis::Finding,
+    diagnosis::{Finding, has_quorum},
     enums::Framework,
     native_requests::{JobAction, JobReceipt},
     problem::{ConditionStatus, ProblemKind, Source, Trait},
@@ -157,6 +157,17 @@ impl App {
         self.leader
             .as_ref()
             .is_some_and(|leader| leader.version.is_some())
+    }
+
+    /// Returns the problem because of which no pod leads, so that no schedule of the resource can run.
+    pub fn cause_of_outage(&self) -> Option<&Finding> {
+        if self.leader_has_answered() {
+            return None;
+        }
+        let named = |reason: &str| self.diagnosis.iter().find(|found| found.reason == reason);
+        let outage =
+            named(ProblemKind::NoPod.as_str()).or_else(|| named(ProblemKind::NoLeader.as_str()))?;
+        outage.caused_by.as_deref().and_then(named).or(Some(outage))
     }
 
     /// Returns the pod that makes the attempt of an open run.
@@ -389,6 +400,7 @@ pub fn app_with(
         status,
         leading.map(|leader| leader.0),
         has_pod,
+        has_leader(status, agents, operator),
         now,
     );
     let not_watched = not_watched(cluster, leading.map(|(agent, _)| agent));
@@ -444,7 +456,7 @@ pub fn app_with(
         redis_edit: status.redis_edit,
         moves: status.moves.clone(),
         switchovers: status.switchovers.clone(),
-        masters: leading.map_or_else(Vec::new, |(_, election)| election.masters.clone()),
+        masters: masters(agents),
         native_schedules: status.native_schedules.clone(),
         not_watched,
         receivers: leading.map_or_else(Vec::new, |(agent, _)| agent.receivers.clone()),
@@ -559,6 +571,33 @@ fn leading(agents: &BTreeMap<String, AgentStatus>) -> Option<(&AgentStatus, &Ele
         .max_by_key(|(_, election)| election.token)
 }
 
+/// Returns whether an agent leads, or is about to take over.
+fn has_leader(
+    status: &CabloyClusterStatus,
+    agents: &BTreeMap<String, AgentStatus>,
+    operator: &Operator,
+) -> bool {
+    let elections = || agents.values().filter_map(|agent| agent.election.as_ref());
+    if elections().any(|election| election.leading || election.leader.is_some()) {
+        return true;
+    }
+    // The operator watches over time, so it tells a handover from an outage.
+    if matches!(operator, Operator::Present) || agents.is_empty() {
+        return status.leader.is_some();
+    }
+    status.leader.is_some()
+        && elections().any(|election| election.is_candidate && has_quorum(election))
+}
+
+/// Returns the lock servers as the leader sees them. Without a leader, they may be the cause, so any agent counts.
+fn masters(agents: &BTreeMap<String, AgentStatus>) -> Vec<MasterStatus> {
+    let election = match leading(agents) {
+        Some((_, election)) => Some(election),
+        None => agents.values().find_map(|agent| agent.election.as_ref()),
+    };
+    election.map_or_default(|election| election.masters.clone())
+}
+
 /// Returns the newest revision of each workload.
 fn newest_revisions(status: &CabloyClusterStatus) -> Vec<&str> {
     let mut newest = BTreeMap::new();
@@ -574,6 +613,7 @@ fn schedules(
     status: &CabloyClusterStatus,
     leader: Option<&AgentStatus>,
     has_pod: bool,
+    has_leader: bool,
     now: Timestamp,
 ) -> Vec<Schedule> {
     let reports = leader.map_or_default(AgentStatus::schedules_by_name);
@@ -589,6 +629,7 @@ fn schedules(
                 report: reports.get(name.as_str()).copied(),
                 stored: status.schedules.iter().find(|stored| stored.name == name),
                 has_pod,
+                has_leader,
             };
             Schedule::new(&name, spec, &sources, now)
         });
@@ -602,6 +643,7 @@ fn schedules(
                 report: reports.get(name.as_str()).copied(),
                 stored,
                 has_pod,
+                has_leader,
             },
             now,
         )
@@ -652,5 +694,40 @@ mod tests {
             ["old", "only"],
             "after a rollback"
         );
+    }
+
+    #[test]
+    fn no_schedule_is_ok_or_has_a_next_run_while_no_agent_leads_or_can_take_over() {
+        let down = || Operator::Down(String::new());
+        for (operator, is_stored, known, reachable, expected) in [
+            (Operator::Present, false, None, false, Health::Unknown),
+            (Operator::Present, false, Some("b"), true, Health::Ok),
+            (Operator::Present, true, None, true, Health::Ok),
+            (down(), true, None, true, Health::Ok),
+            (down(), true, None, false, Health::Unknown),
+        ] {
+            let mut resource = shop(&json!({}));
+            if !is_stored {
+                resource.status.as_mut().unwrap().leader = None;
+            }
+            let mut agent = leader();
+            agent.election = Some(ElectionStatus {
+                is_candidate: true,
+                leader: known.map(str::to_owned),
+                masters: vec![MasterStatus {
+                    reachable,
+                    ..MasterStatus::default()
+                }],
+                ..ElectionStatus::default()
+            });
+            let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
+            let app = app_with(&resource, Some(&pods()), &[], &agents, &operator, now());
+            let restock = app.schedule("restock").unwrap();
+            assert_eq!(
+                restock.evaluation.health, expected,
+                "{operator:?} {known:?}"
+            );
+            assert_eq!(restock.next.is_empty(), expected != Health::Ok);
+        }
     }
 }

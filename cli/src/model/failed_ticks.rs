@@ -1,7 +1,7 @@
 //! Finds what `cabloy run --failed` repeats, and what `cabloy dismiss` dismisses. This module does no I/O.
 
 use cabloy_crds::agent_status::FinishedRun;
-use cabloy_crds::failed_ticks::FailedTickRange;
+use cabloy_crds::failed_ticks::{FailedTickRange, FailedTicks};
 use cabloy_crds::request::person_of;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::Texts;
@@ -13,20 +13,59 @@ use crate::format;
 use crate::model::app::App;
 use crate::model::schedule::Schedule;
 
-/// Failed or missed ticks of a schedule, each with its shard.
-pub struct Repair<'a>(Vec<(&'a Schedule, &'a FailedTickRange)>);
+/// Failed or missed ticks of a schedule.
+pub struct Repair<'a> {
+    /// Listed ticks, each with its shard.
+    ranges: Vec<(&'a Schedule, FailedTickRange)>,
+    /// Number of older ticks, which a repair cannot reach.
+    pub unlisted: u64,
+    /// Time that is not before the last of their failures.
+    unlisted_until: Option<Timestamp>,
+}
 
 impl<'a> Repair<'a> {
     /// Collects the failed or missed ticks of these shards.
     pub fn of(shards: impl IntoIterator<Item = &'a Schedule>) -> Self {
-        let each = |shard: &'a Schedule| {
-            shard
-                .failed_ticks
-                .ranges
-                .iter()
-                .map(move |range| (shard, range))
+        let mut repair = Self {
+            ranges: Vec::new(),
+            unlisted: 0,
+            unlisted_until: None,
         };
-        Self(shards.into_iter().flat_map(each).collect())
+        for shard in shards {
+            let FailedTicks {
+                ranges,
+                unlisted,
+                updated,
+            } = &shard.failed_ticks;
+            let of_shard = ranges.iter().map(|range| (shard, range.clone()));
+            repair.ranges.extend(of_shard);
+            if *unlisted > 0 {
+                repair.unlisted += unlisted;
+                repair.unlisted_until = repair.unlisted_until.max(*updated);
+            }
+        }
+        repair
+    }
+
+    /// Returns the repair of one tick. A range does not know its inner ticks, so any time in it counts as one.
+    pub fn only(mut self, tick: Timestamp) -> Self {
+        self.ranges
+            .retain(|(_, range)| (range.first..=range.last).contains(&tick));
+        for (_, range) in &mut self.ranges {
+            range.first = tick;
+            range.last = tick;
+            range.ticks = 1;
+        }
+        self.unlisted = 0;
+        self.unlisted_until = None;
+        self
+    }
+
+    /// Returns whether this time lies inside a range, and is neither its first tick nor its last.
+    pub fn surrounds(&self, time: Timestamp) -> bool {
+        self.ranges
+            .iter()
+            .any(|(_, range)| range.first < time && time < range.last)
     }
 
     /// Returns the failed or missed ticks of a schedule or shard.
@@ -67,7 +106,7 @@ impl<'a> Repair<'a> {
 
     /// Returns the period of these ticks. So a tick that fails after the user has seen the list is not part of it.
     pub fn period(&self) -> Option<(Timestamp, Timestamp)> {
-        let ranges = || self.0.iter().map(|(_, range)| range);
+        let ranges = || self.ranges.iter().map(|(_, range)| range);
         let last = ranges().map(|range| range.last).max()?;
         Some((
             ranges().map(|range| range.first).min()?,
@@ -77,22 +116,24 @@ impl<'a> Repair<'a> {
 
     /// Returns the time of the last of these failures. A dismissal up to that time leaves out all later ones.
     pub fn last_failure(&self) -> Option<Timestamp> {
-        self.0.iter().map(|(_, range)| range.at).max()
+        let listed = self.ranges.iter().map(|(_, range)| range.at).max();
+        listed.max(self.unlisted_until)
     }
 
     /// Returns whether the leader has carried out a dismissal up to this time.
     pub fn is_dismissed(&self, until: Timestamp) -> bool {
-        self.0.iter().all(|(_, range)| range.at > until)
+        self.ranges.iter().all(|(_, range)| range.at > until)
+            && self.unlisted_until.is_none_or(|at| at > until)
     }
 
     /// Returns whether a later run has succeeded, and so may have done the work of some of these ticks.
     pub fn may_be_covered(&self) -> bool {
-        self.0.iter().any(|(_, range)| range.superseded)
+        self.ranges.iter().any(|(_, range)| range.superseded)
     }
 
     /// Returns the number of runs.
     pub fn runs(&self) -> usize {
-        self.0
+        self.ranges
             .iter()
             .map(|(_, range)| range.ticks)
             .sum::<u64>()
@@ -115,7 +156,7 @@ impl<'a> Repair<'a> {
         let is_new = |run: &&FinishedRun| {
             seen.is_none_or(|seen| (&seen.reason, &seen.message) != (&run.reason, &run.message))
         };
-        let lines = self.0.iter().map(|(shard, range)| {
+        let lines = self.ranges.iter().map(|(shard, range)| {
             let own = shard.zone(zone);
             let ticks = range.text(|tick| format::tick(tick, &own, zone));
             let mut parts = vec![

@@ -32,7 +32,11 @@ pub fn why_unknown(app: &App) -> String {
             format!("leader {} has not reported it yet", leader.pod)
         }
         (_, Some(why)) => why.clone(),
-        _ => format!("no pod leads: {}", app.message),
+        _ if app.pods.is_empty() => "no pod leads, because none runs the agent".to_owned(),
+        _ => match app.cause_of_outage() {
+            Some(cause) => format!("no pod leads: {}", cause.message),
+            None => "no pod leads".to_owned(),
+        },
     }
 }
 
@@ -179,7 +183,11 @@ mod tests {
         let mut app = state(&json!({}));
         assert!(why_unknown(&app).contains("has not reported it yet"));
         app.leader = None;
-        assert!(why_unknown(&app).starts_with("no pod leads"));
+        // The condition `Ready` may quote an old warning.
+        app.message = "a pod was ready before its migration".to_owned();
+        assert_eq!(why_unknown(&app), "no pod leads");
+        app.pods.clear();
+        assert!(why_unknown(&app).ends_with("none runs the agent"));
     }
 
     #[test]

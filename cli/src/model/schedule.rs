@@ -62,6 +62,9 @@ pub struct Schedule {
     /// Who has suspended it, if that was done with `cabloy` or the dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspension: Option<Suspension>,
+    /// Whether its manifest has `suspend: true`, which no request can end.
+    #[serde(skip)]
+    pub is_suspended_by_manifest: bool,
     /// Coming ticks. Empty while the schedule does not run.
     pub next: Vec<Timestamp>,
     pub runs: Vec<RunStatus>,
@@ -136,6 +139,7 @@ pub struct Sources<'a> {
     pub report: Option<&'a ScheduleStatus>,
     pub stored: Option<&'a resource::ScheduleStatus>,
     pub has_pod: bool,
+    pub has_leader: bool,
 }
 
 impl Evaluated for Schedule {
@@ -178,6 +182,7 @@ impl Schedule {
                 .map(|_| spec.time_zone.clone().unwrap_or_else(|| "UTC".to_owned())),
             calendar: spec.calendar.clone(),
             target: target(&spec.target),
+            is_suspended_by_manifest: spec.suspend == Some(true),
             ..Self::reported(name, sources, now)
         }
     }
@@ -203,10 +208,15 @@ impl Schedule {
 
     /// Counts the failed or missed ticks that have not run again.
     pub fn not_repeated(&self, texts: &Texts, local: &TimeZone) -> Option<String> {
-        let last = zoned(self.failed_ticks.ranges.last()?.last, &self.zone(local));
-        let count = self.failed_ticks.count();
-        let ticks = fill(texts.ticks[usize::from(count != 1)], &[&count]);
-        Some(fill(texts.not_repeated, &[&ticks, &last]))
+        let unlisted = texts.unlisted_ticks(self.failed_ticks.unlisted);
+        let Some(last) = self.failed_ticks.ranges.last() else {
+            return unlisted;
+        };
+        let ticks = texts.ticks(self.failed_ticks.count());
+        let last = zoned(last.last, &self.zone(local));
+        let mut sentences = vec![fill(texts.not_repeated, &[&ticks, &last])];
+        sentences.extend(unlisted);
+        Some(sentences.join(texts.full_stop))
     }
 
     /// Describes a schedule without its spec. A native schedule has none.
@@ -217,6 +227,7 @@ impl Schedule {
             report,
             stored,
             has_pod,
+            has_leader,
         } = *sources;
         let was_suspended = stored.and_then(|stored| Health::named(stored.state.as_ref()?))
             == Some(Health::Suspended);
@@ -224,6 +235,7 @@ impl Schedule {
             name,
             is_suspended: plan.map_or(was_suspended, |plan| plan.suspend),
             has_pod,
+            has_leader,
             report,
             stored: stored.and_then(resource::ScheduleStatus::stored),
         };
@@ -250,8 +262,10 @@ impl Schedule {
             Health::Paused,
             Health::Disabled,
             Health::Ended,
+            Health::NoPod,
         ]
         .contains(&evaluation.health)
+            || !has_leader
             || evaluation.problem == Some(ProblemKind::ClockAhead);
         let own_times = OwnTimes::of_evaluation(name, &evaluation, &status);
         let (when, every, time_zone) = match status.timetable {
@@ -282,6 +296,7 @@ impl Schedule {
             evaluation,
             own_times,
             suspension: None,
+            is_suspended_by_manifest: false,
             next: match plan {
                 _ if is_stopped => Vec::new(),
                 Some(plan) => next_ticks(plan, now, NEXT_TICKS),
@@ -388,7 +403,7 @@ impl Schedule {
 fn state_name(evaluation: &Evaluation, has_results: bool) -> &'static str {
     match (evaluation.health, evaluation.problem) {
         (Health::Unknown, Some(ProblemKind::TickUnknown)) => "Failed",
-        (Health::NotRunYet, _) => "New",
+        (Health::NotRunYet | Health::Cancelled, _) => "New",
         (Health::Running | Health::Unknown | Health::NoPod, _) if !has_results => "New",
         (health, _) => health.as_str(),
     }

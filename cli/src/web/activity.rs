@@ -97,6 +97,14 @@ struct Lane {
     /// Path of all slots with a success. One element for them keeps a page with 500 lanes small.
     succeeded: String,
     marks: Vec<Mark>,
+    cut: Option<Cut>,
+}
+
+/// Start of a lane for which the history may lack runs.
+struct Cut {
+    /// First slot that has a kept run.
+    slot: u8,
+    title: String,
 }
 
 /// Run that has not succeeded.
@@ -165,6 +173,7 @@ impl ActivityPage {
                 .link(),
                 ..lane(
                     &page,
+                    &query,
                     &name,
                     activity.lanes.get(&name),
                     &app.zone_of(&name, local),
@@ -212,6 +221,10 @@ impl ActivityPage {
             page,
         }
     }
+
+    fn has_cut_lane(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.cut.is_some())
+    }
 }
 
 /// Returns the names of all lanes, those with a failure first. A schedule without a run has a lane too.
@@ -233,9 +246,19 @@ fn names(app: &App, query: &Query, activity: &Activity) -> Vec<String> {
     names
 }
 
-fn lane(page: &Page, name: &str, lane: Option<&activity::Lane>, zone: &TimeZone) -> Lane {
+fn lane(
+    page: &Page,
+    query: &Query,
+    name: &str,
+    lane: Option<&activity::Lane>,
+    zone: &TimeZone,
+) -> Lane {
     let empty = activity::Lane::default();
-    let activity::Lane { succeeded, others } = lane.unwrap_or(&empty);
+    let activity::Lane {
+        succeeded,
+        others,
+        complete_since,
+    } = lane.unwrap_or(&empty);
     let mut path = String::new();
     for slot in (0..SLOTS).filter(|slot| succeeded & (1 << slot) != 0) {
         // Lower than a failure, so that the two differ without colours too.
@@ -255,6 +278,10 @@ fn lane(page: &Page, name: &str, lane: Option<&activity::Lane>, zone: &TimeZone)
         link: String::new(),
         succeeded: path,
         marks: marks.collect(),
+        cut: complete_since.map(|since| Cut {
+            slot: query.slot(since),
+            title: fill(page.w.complete_since, &[&zoned(since, zone)]),
+        }),
     }
 }
 

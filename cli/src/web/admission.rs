@@ -66,7 +66,7 @@ async fn check_user(
     }
     if access.check(request.method(), headers).is_err() {
         let context = PageContext::new(Arc::clone(shared), headers, request.uri());
-        return context.message(StatusCode::FORBIDDEN, context.w.forbidden, "");
+        return context.forbidden();
     }
     serve(shared, request, fields, next).await
 }

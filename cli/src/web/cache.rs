@@ -5,6 +5,7 @@ use super::access::Access;
 use super::source::Source;
 use crate::exit_code::Failure;
 use crate::model::app::App;
+use jiff::{SignedDuration, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,7 +17,12 @@ pub(super) struct Shared {
     pub apps: Mutex<BTreeMap<String, Arc<Entry>>>,
     /// Time of the last request that was accepted for each app.
     pub accepted_at: Mutex<BTreeMap<String, Instant>>,
+    /// Time of the recent requests that start runs, by their app, kind and schedule.
+    pub sent_at: Mutex<BTreeMap<[String; 3], Timestamp>>,
 }
+
+/// Time for which a confirmation warns that the user has made such a request. The browser's Back leads to it again.
+const SENT_SHOWN_FOR: SignedDuration = SignedDuration::from_hours(1);
 
 /// Time for which pages confirm a request. Its effect normally shows sooner.
 const RECEIPT_SHOWN_FOR: Duration = Duration::from_secs(8);
@@ -146,6 +152,19 @@ impl Entry {
 impl Shared {
     pub(super) fn apps(&self) -> MutexGuard<'_, BTreeMap<String, Arc<Entry>>> {
         self.apps.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the last state of an app, without a read.
+    pub(super) fn last_state(&self, app: &str) -> Option<Snapshot> {
+        self.apps().get(app)?.snapshot()
+    }
+
+    /// Returns the recent requests that start runs.
+    pub(super) fn sent(&self) -> MutexGuard<'_, BTreeMap<[String; 3], Timestamp>> {
+        let mut sent = self.sent_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Timestamp::now();
+        sent.retain(|_, at| now.duration_since(*at) < SENT_SHOWN_FOR);
+        sent
     }
 
     /// Records that a request was accepted. The next page confirms it, and has a new state.

@@ -1,10 +1,11 @@
 //! What all pages share: language, query, frame and error pages.
 
 use super::access::user::cookies;
+use super::back::list_of;
 use super::cache::{LONG_WAIT, Shared, Snapshot};
 use super::language::{EN, Words};
 use super::layout::{Page, Tab};
-use super::pages::MessagePage;
+use super::pages::{MessagePage, outage};
 use super::receipt::Receipt;
 use super::widgets::query;
 use crate::exit_code::Failure;
@@ -16,7 +17,6 @@ use axum::response::{Html, IntoResponse, Response};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// Cookie with the language.
 pub(super) const LANGUAGE: &str = "cabloy-language";
@@ -46,6 +46,8 @@ pub(super) struct PageContext {
     pub w: &'static Words,
     path: String,
     pub fields: BTreeMap<String, String>,
+    /// Whether the fields are those of a form. To load its answer again would send it again.
+    is_form: bool,
 }
 
 impl axum::extract::FromRequestParts<Arc<Shared>> for PageContext {
@@ -71,6 +73,16 @@ impl PageContext {
             w: w.unwrap_or_else(|| accepted.map_or(&EN, Words::accepted)),
             path: uri.path().to_owned(),
             fields: fields(uri.query().unwrap_or_default()),
+            is_form: false,
+        }
+    }
+
+    /// Replaces the fields of the query with those of a form.
+    pub(super) fn with_form(self, body: &str) -> Self {
+        Self {
+            fields: fields(body),
+            is_form: true,
+            ..self
         }
     }
 
@@ -133,6 +145,7 @@ impl PageContext {
             tabs: Vec::new(),
             every: None,
             receipt: None,
+            outage: None,
             may_act: self.shared.source.may_act(),
             updated: None,
             error: None,
@@ -167,13 +180,8 @@ impl PageContext {
         });
         Page {
             tabs: tabs.collect(),
-            every: Some(
-                self.shared
-                    .source
-                    .max_age()
-                    .max(Duration::from_secs(1))
-                    .as_secs(),
-            ),
+            every: Some(self.shared.source.max_age().as_secs()),
+            outage: outage(&frame, app, &local_zone()),
             updated: Some(time_of_day(app.read_at)),
             error: snapshot.error.clone(),
             receipt: self
@@ -193,12 +201,52 @@ impl PageContext {
         }
     }
 
+    /// Returns an error page for a user who has the key. One that reports an outage waits for its end.
     pub(super) fn message(&self, status: StatusCode, title: &str, message: &str) -> Response {
+        let path = self.path.trim_start_matches('/');
+        let (key, path) = path.split_once('/').unwrap_or((path, ""));
+        let (page, list) = match self.shared.last_state(key) {
+            Some(snapshot) => (
+                self.live_page(title, &snapshot),
+                list_of(&snapshot.app, path, &self.fields),
+            ),
+            None => (self.page(title, None), String::new()),
+        };
+        let base = if page.base.is_empty() {
+            &page.root
+        } else {
+            &page.base
+        };
+        let waits = status == StatusCode::BAD_GATEWAY && !self.is_form;
         let page = MessagePage {
-            page: self.page(title, None),
+            back: format!("{base}/{list}"),
             message: message.to_owned(),
+            page: Page {
+                every: waits.then(|| self.shared.source.max_age().as_secs()),
+                receipt: None,
+                ..page
+            },
         };
         (status, render(&page)).into_response()
+    }
+
+    /// Returns the page for a browser without the key. It shows nothing of any app.
+    pub(super) fn forbidden(&self) -> Response {
+        let page = self.page(self.w.forbidden, None);
+        let page = MessagePage {
+            back: format!("{}/", page.root),
+            message: String::new(),
+            page,
+        };
+        (StatusCode::FORBIDDEN, render(&page)).into_response()
+    }
+
+    /// Says why a request cannot work.
+    pub(super) fn refusal(&self, failure: &Failure) -> Response {
+        match failure {
+            Failure::Cluster(_) => self.failure(failure),
+            _ => self.message(StatusCode::CONFLICT, self.w.refused, &failure.to_string()),
+        }
     }
 
     pub(super) fn failure(&self, failure: &Failure) -> Response {

@@ -2,11 +2,12 @@
 
 use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::one_line::one_line;
+use cabloy_crds::texts::fill;
 use jiff::tz::TimeZone;
 
 use super::language::Words;
 use super::widgets::{Choice, result_style, started_by, times};
-use crate::format::duration;
+use crate::format::{duration, zoned};
 
 /// Number of rows that the table has at first.
 const LATEST_ROWS: usize = 20;
@@ -107,7 +108,13 @@ pub fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
         class,
         result,
         message: match row.result {
-            Verdict::Missed => w.ticks(row.ticks.unwrap_or(1)),
+            Verdict::Missed => {
+                let ticks = w.ticks(row.ticks.unwrap_or(1));
+                match row.first_missed() {
+                    Some(first) => fill(w.missed_since, &[&ticks, &zoned(first, zone)]),
+                    None => ticks,
+                }
+            }
             Verdict::Cancelled => row.message.clone(),
             Verdict::Done | Verdict::Failed | Verdict::Unknown => {
                 w.explain(&row.reason, &one_line(&row.message))

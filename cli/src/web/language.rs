@@ -99,11 +99,6 @@ impl Words {
         fill(self.jobs_moved, &[&bar.role, &bar.moved, &bar.all]) + &end.unwrap_or_default()
     }
 
-    /// Returns a number of ticks.
-    pub fn ticks(&self, ticks: u64) -> String {
-        fill(self.ticks[usize::from(ticks != 1)], &[&ticks])
-    }
-
     /// Returns what the guard of the app's own schedules has done.
     pub fn guarded(&self, schedules: impl Display, restored: impl Display) -> String {
         fill(self.guarded, &[&schedules, &restored])

@@ -1,6 +1,7 @@
 //! What the template around each page shows.
 
 use super::language::Words;
+use super::pages::Problem;
 use super::receipt::Receipt;
 use crate::cluster::ClusterArgs;
 
@@ -28,6 +29,8 @@ pub struct Page {
     pub is_shared: bool,
     /// Answer to a request that has just been stored.
     pub receipt: Option<Receipt>,
+    /// Reason why no schedule can run.
+    pub outage: Option<Problem>,
     /// Time of day at which the state was read.
     pub updated: Option<String>,
     /// Reason why the state is old.

@@ -19,6 +19,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 pub use self::schedule::SchedulePage;
+pub use self::summary::{Problem, outage};
 use self::summary::{Summary, app_state, summary};
 use super::language::Words;
 use super::layout::Page;
@@ -121,6 +122,8 @@ pub struct PodsPage {
 pub struct ConfirmationPage {
     pub page: Page,
     pub explanation: &'static str,
+    /// Number of the things that the request affects, and lines that name them.
+    pub affected: Option<String>,
     /// What the user should know first, such as that a run is open.
     pub remarks: Vec<String>,
     pub verb: &'static str,
@@ -168,6 +171,8 @@ struct AppRow {
 pub struct MessagePage {
     pub page: Page,
     pub message: String,
+    /// List from which the user has most likely come.
+    pub back: String,
 }
 
 impl AppsPage {
@@ -263,7 +268,11 @@ impl SchedulesPage {
                 .map(|startup| task(w, startup, zone))
                 .collect(),
             receivers: app.receivers.iter().map(with_delivery).collect(),
-            page,
+            // The summary has it among the other problems.
+            page: Page {
+                outage: None,
+                ..page
+            },
         }
     }
 
@@ -326,7 +335,7 @@ fn state(w: &'static Words, health: Health) -> (&'static str, &'static str) {
     let class = match health {
         Health::Ok => "done",
         Health::Unknown | Health::Suspended => "warn",
-        Health::Running | Health::NotRunYet | Health::Ended => "none",
+        Health::Running | Health::Cancelled | Health::NotRunYet | Health::Ended => "none",
         _ => "failed",
     };
     (class, w.health(health))
@@ -355,14 +364,25 @@ fn cause(w: &Words, schedule: &Schedule, local: &TimeZone) -> Option<String> {
         .filter(|text| !text.is_empty())
 }
 
+/// Returns the age of the run that decides the state. A later one that was cancelled follows it.
+fn last_times(w: &Words, schedule: &Schedule, now: Timestamp) -> Vec<String> {
+    let Some(newest) = schedule.results.first() else {
+        return Vec::new();
+    };
+    let age = w.relative(newest.at, now);
+    match schedule.results.iter().find(|run| !run.is_cancelled()) {
+        Some(earlier) if newest.is_cancelled() => vec![
+            w.relative(earlier.at, now),
+            format!("{}{} {age}", w.then, w.cancelled.to_lowercase()),
+        ],
+        _ => vec![age],
+    }
+}
+
 fn row(w: &'static Words, view: &View<'_>, now: Timestamp, zone: &TimeZone) -> Row {
     let schedule = view.worst;
-    let last = schedule.results.first();
     let (class, text) = state(w, schedule.evaluation.health);
-    let mut details: Vec<_> = last
-        .map(|run| w.relative(run.at, now))
-        .into_iter()
-        .collect();
+    let mut details = last_times(w, schedule, now);
     let shards = view.count(Health::Ok);
     details.extend(shards.map(|(ok, all)| fill(w.shards_ok, &[&ok, &all])));
     if view.shards.iter().any(|shard| !shard.runs.is_empty()) {
@@ -508,6 +528,22 @@ pub mod tests {
     }
 
     #[test]
+    fn a_cancelled_run_does_not_lend_its_time_to_the_state() {
+        let mut schedule = crate::fixtures::state(&serde_json::json!({}))
+            .schedules
+            .remove(1);
+        let mut cancelled = schedule.results[0].clone();
+        cancelled.verdict = cabloy_crds::history::Verdict::Cancelled;
+        cancelled.at += jiff::SignedDuration::from_secs(20);
+        let now = cancelled.at + jiff::SignedDuration::from_secs(2);
+        schedule.results.insert(0, cancelled);
+        let times = |schedule: &Schedule| last_times(page().w, schedule, now);
+        assert_eq!(times(&schedule), ["22 s ago", "then cancelled 2 s ago"]);
+        schedule.results.truncate(1);
+        assert_eq!(times(&schedule), ["2 s ago"]);
+    }
+
+    #[test]
     fn a_move_has_a_bar_and_the_time_left() {
         let page = SchedulesPage::new(
             page(),
@@ -546,6 +582,7 @@ pub mod tests {
             is_shared: false,
             root: String::new(),
             receipt: None,
+            outage: None,
             updated: None,
             error: None,
         }

@@ -1,5 +1,7 @@
 //! Routes that explain a request of the user, and carry it out.
 
+mod scope;
+
 use std::collections::BTreeMap;
 
 use axum::extract::Path;
@@ -8,17 +10,19 @@ use axum::response::Response;
 use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_crds::texts::fill;
 use jiff::Timestamp;
 
-use super::frame::{PageContext, fields, render};
+use self::scope::Scope;
+use super::frame::{PageContext, render};
 use super::job::{failed_link, fields_of, jobs_link, selected_jobs};
+use super::layout::Page;
 use super::pages::{self, ConfirmationPage};
 use super::widgets::{path_of, query};
 use crate::format::{local_zone, number, zone_name, zoned};
 use crate::model::app::App;
 use crate::model::failed_jobs::has_stalled_job;
 use crate::model::jobs::{obstacle_to_cancel, only_job, request_time, why_not_failed};
-use crate::model::open_runs;
 use crate::user_request::{self, Names, UserRequest};
 
 /// What a page or a form asks for, in its field `do`.
@@ -51,6 +55,11 @@ impl Verb {
             "resume" => Self::Resume,
             _ => return None,
         })
+    }
+
+    /// Returns whether a second request calls the app a second time.
+    fn starts_runs(self) -> bool {
+        matches!(self, Self::Run | Self::Tick | Self::Repair | Self::Startup)
     }
 }
 
@@ -99,6 +108,7 @@ fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, 
     let w = context.w;
     let is_for_all = context.field("name").is_empty();
     let is_for_all_jobs = context.field("job").is_empty();
+    let has_tick = !context.field("tick").is_empty();
     let has_pattern = !context.field("match").is_empty();
     Some(match verb {
         Verb::Suspend if is_for_all => (w.suspend_all, w.explain_suspend),
@@ -106,6 +116,7 @@ fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, 
         _ if is_for_all => return None,
         Verb::Run => (w.run_now, w.explain_run),
         Verb::Tick => (w.run_again, w.explain_tick),
+        Verb::Repair if has_tick => (w.run_failed_tick, w.explain_failed_tick),
         Verb::Repair => (w.run_failed, w.explain_failed),
         Verb::Dismiss => (w.dismiss, w.explain_dismiss),
         Verb::Startup => (w.run_again, w.explain_startup),
@@ -122,40 +133,28 @@ fn words_of_request(context: &PageContext, verb: Verb) -> Option<(&'static str, 
     })
 }
 
-/// Returns the fields of the query that the form passes on. `offers_ticks`: the form has its own choice of a tick.
-fn passed_fields(
-    context: &PageContext,
-    verb: Verb,
-    offers_ticks: bool,
-) -> Vec<(&'static str, String)> {
-    let names: &[&str] = match verb {
-        Verb::Jobs(_) => &["tenant", "job", "match"],
-        Verb::Repair => &["from", "to"],
-        Verb::Dismiss => &["at"],
-        Verb::Tick if !offers_ticks => &["tick"],
-        Verb::Tick | Verb::Run | Verb::Cancel | Verb::Startup | Verb::Suspend | Verb::Resume => &[],
-    };
-    let with_value = |name: &&'static str| (*name, context.field(name).to_owned());
-    let mut passed: Vec<_> = names.iter().map(with_value).collect();
-    if let (Verb::Jobs(_), Ok(at)) = (verb, context.field("at").parse()) {
-        let until = request_time(at, Timestamp::now());
-        passed.push(("at", until.to_string()));
-    }
-    passed
-}
-
-/// Returns what a person must know before a request for jobs. It refuses a request that would have no effect.
-async fn remarks_on_jobs(
+/// Returns the jobs that a request would affect now. It refuses a request that would have no effect.
+async fn scope_of_jobs(
     context: &PageContext,
     app: &App,
     action: JobAction,
-) -> Result<Vec<String>, Response> {
+) -> Result<Scope, Response> {
     let w = context.w;
     let source = &context.shared.source;
     let refusal = |why: &str| context.message(StatusCode::CONFLICT, w.refused, why);
     let jobs = selected_jobs(&context.fields).map_err(|error| context.bad_pattern(&error))?;
     if let Some(obstacle) = app.obstacle_to_request(action) {
         return Err(refusal(&obstacle));
+    }
+    let mut scope = Scope {
+        fields: ["tenant", "job", "match"]
+            .map(|name| (name, context.field(name).to_owned()))
+            .into(),
+        ..Scope::default()
+    };
+    if let Ok(at) = context.field("at").parse() {
+        let until = request_time(at, Timestamp::now());
+        scope.fields.push(("at", until.to_string()));
     }
     if action == JobAction::Cancel {
         let found = source
@@ -165,7 +164,7 @@ async fn remarks_on_jobs(
         let job = only_job(&found, w).map_err(|why| refusal(&why.to_string()))?;
         return match obstacle_to_cancel(job, w) {
             Some(why) => Err(refusal(why)),
-            None => Ok(Vec::new()),
+            None => Ok(scope),
         };
     }
     let failed = source
@@ -180,20 +179,22 @@ async fn remarks_on_jobs(
         return Err(refusal(&why_not_failed(found.as_ref(), w)));
     }
 
-    let mut remarks = Vec::new();
-    if jobs.id.is_none() {
-        // A person who knows one cause may not expect the others.
-        let mut lines = vec![[w.failed_jobs, &number(failed.total)].join(w.colon)];
-        for cause in failed.causes.iter().flat_map(|causes| &causes.rows) {
-            lines.push([&number(cause.jobs), &*cause.error].join(w.colon));
-        }
-        remarks.push(lines.join("\n"));
+    // A person who knows one cause may not expect the others.
+    let mut lines = vec![[w.failed_jobs, &number(failed.total)].join(w.colon)];
+    for cause in failed.causes.iter().flat_map(|causes| &causes.rows) {
+        lines.push([&number(cause.jobs), &*cause.error].join(w.colon));
     }
-    remarks.extend(failed.problem.clone());
+    scope.affected = Some(lines.join("\n"));
+    scope.remarks.extend(failed.problem.clone());
     if action == JobAction::Retry && has_stalled_job(&failed) {
-        remarks.push(w.explain_stalled.to_owned());
+        scope.remarks.push(w.explain_stalled.to_owned());
     }
-    Ok(remarks)
+    Ok(scope)
+}
+
+/// Returns what identifies a request among the recent ones.
+fn identity(context: &PageContext, app: &str) -> [String; 3] {
+    [app, context.field("do"), context.field("name")].map(str::to_owned)
 }
 
 /// Explains a request. It changes nothing.
@@ -202,7 +203,8 @@ pub(super) async fn request_page(
     Path(app): Path<String>,
 ) -> Result<Response, Response> {
     let w = context.w;
-    if context.shared.source.is_shared() {
+    let source = &context.shared.source;
+    if source.is_shared() {
         return Err(context.message(StatusCode::FORBIDDEN, w.refused, w.shared_read_only));
     }
     let snapshot = context.app(&app).await?;
@@ -212,61 +214,70 @@ pub(super) async fn request_page(
     let (label, explanation) = words_of_request(&context, verb).ok_or_else(not_found)?;
     let schedule = ScheduleView::named(&snapshot.app.schedules, &name);
     let schedule = schedule.as_ref();
+    let tick = match context.field("tick") {
+        "" => None,
+        text => Some(text.parse::<Timestamp>().map_err(|_| not_found())?),
+    };
     let ticks = match schedule {
-        Some(schedule) if verb == Verb::Tick && context.field("tick").is_empty() => {
+        Some(schedule) if verb == Verb::Tick && tick.is_none() => {
             pages::past_ticks(w, schedule.worst, &schedule.worst.zone(&local_zone()))
         }
         _ => Vec::new(),
     };
-    // Agents run each id once. So a double click, or a form that is sent again, does no harm.
-    let id = new_id(context.shared.source.user(), Timestamp::now());
-    let mut fields = context.fields.clone();
-    if let Some(tick) = ticks.first() {
-        fields.insert("tick".to_owned(), tick.value.to_string());
+
+    let mut scope = match verb {
+        Verb::Jobs(action) => scope_of_jobs(&context, &snapshot.app, action).await?,
+        _ => Scope::of(w, &snapshot.app, verb, &name, tick)
+            .map_err(|failure| context.refusal(&failure))?,
+    };
+    let sent_at = context
+        .shared
+        .sent()
+        .get(&identity(&context, &app))
+        .copied();
+    if let Some(at) = sent_at {
+        let age = w.relative(at, Timestamp::now());
+        scope.remarks.insert(0, fill(w.sent_before, &[&age]));
     }
+
+    // Agents run each id once. So a double click, or a form that is sent again, does no harm.
+    let id = new_id(source.user(), Timestamp::now());
     let mut hidden = vec![
         ("do", context.field("do").to_owned()),
         ("name", name.clone()),
         ("id", id.clone()),
     ];
-    hidden.extend(passed_fields(&context, verb, !ticks.is_empty()));
-    if verb == Verb::Cancel {
-        // The form names the runs that the user has seen, so that it never cancels a later one.
-        let at = open_runs::open_until(&snapshot.app, &name)
-            .map_err(|failure| context.failure(&failure))?
-            .ok_or_else(|| context.message(StatusCode::CONFLICT, w.refused, w.none_open))?;
-        fields.insert("at".to_owned(), at.to_string());
-        hidden.push(("at", at.to_string()));
+    hidden.extend(scope.fields);
+    let mut form: BTreeMap<_, _> = hidden
+        .iter()
+        .map(|(name, value)| ((*name).to_owned(), value.clone()))
+        .collect();
+    if let Some(tick) = ticks.first() {
+        form.insert("tick".to_owned(), tick.value.to_string());
     }
-    let command = match parse(&fields, id, context.shared.source.user()) {
-        Some(request) => context.shared.source.command(&app, &request).await,
-        None => Ok(None),
-    };
-    let command = command.map_err(|failure| context.failure(&failure))?;
+    let request = parse(&form, id, source.user()).ok_or_else(not_found)?;
+    let command = source
+        .command(&app, &request)
+        .await
+        .map_err(|failure| context.refusal(&failure))?;
+
     let zone = snapshot.app.zone_of(&name, &local_zone());
-    let subject = match context.field("tick").parse() {
+    let subject = match tick {
         _ if name.is_empty() => snapshot.app.name.clone(),
-        Ok(tick) => format!("{name}{}{}", w.comma, zoned(tick, &zone)),
-        Err(_) => format!("{name} {}{}", context.field("job"), context.field("match"))
+        Some(tick) => format!("{name}{}{}", w.comma, zoned(tick, &zone)),
+        None => format!("{name} {}{}", context.field("job"), context.field("match"))
             .trim_end()
             .to_owned(),
     };
-    let mut remarks = match verb {
-        Verb::Jobs(action) => remarks_on_jobs(&context, &snapshot.app, action).await?,
-        _ => Vec::new(),
-    };
-    let has_open_run =
-        schedule.is_some_and(|found| found.shards.iter().any(|shard| !shard.runs.is_empty()));
-    if has_open_run
-        && matches!(verb, Verb::Run | Verb::Tick)
-        && !cabloy_crds::task_id::is_native(&name)
-    {
-        remarks.push(w.run_is_open.to_owned());
-    }
+    let page = context.page(format!("{label}{}{subject}", w.colon), Some(&snapshot.app));
     Ok(render(&ConfirmationPage {
-        page: context.page(format!("{label}{}{subject}", w.colon), Some(&snapshot.app)),
+        page: Page {
+            outage: pages::outage(&page, &snapshot.app, &local_zone()),
+            ..page
+        },
         explanation,
-        remarks,
+        affected: scope.affected,
+        remarks: scope.remarks,
         verb: label,
         takes_reason: verb == Verb::Suspend,
         zone: zone_name(&zone).to_owned(),
@@ -278,7 +289,7 @@ pub(super) async fn request_page(
             (Verb::Jobs(_), Ok(jobs)) => format!("/{app}/{}", failed_link(&jobs)),
             _ => page_path(&app, schedule.map(|found| found.name)),
         },
-        is_laptop: context.shared.source.is_laptop(),
+        is_laptop: source.is_laptop(),
     }))
 }
 
@@ -288,26 +299,26 @@ pub(super) async fn post_request(
     Path(app): Path<String>,
     body: String,
 ) -> Response {
-    let fields = fields(&body);
-    let id = fields.get("id").cloned().unwrap_or_default();
-    let Some(request) = parse(&fields, id, context.shared.source.user()) else {
+    let context = context.with_form(&body);
+    let id = context.field("id").to_owned();
+    let Some(request) = parse(&context.fields, id, context.shared.source.user()) else {
         return context.message(StatusCode::BAD_REQUEST, context.w.refused, "");
     };
-    let is_task = matches!(request, UserRequest::Add(Request::Rerun(..)));
-    let schedule = fields
-        .get("name")
-        .filter(|name| !is_task && !name.is_empty())
-        .cloned();
-    let next = match &request {
-        UserRequest::Add(Request::FailedJobs(request)) => {
+    let next = match (&request, context.field("name")) {
+        (UserRequest::Add(Request::FailedJobs(request)), _) => {
             format!("/{app}/{}", result_link(request))
         }
-        _ => page_path(&app, schedule.as_deref()),
+        (UserRequest::Add(Request::Rerun(..)), _) | (_, "") => page_path(&app, None),
+        (_, schedule) => page_path(&app, Some(schedule)),
     };
     if let Err(failure) = context.shared.source.request(&app, request).await {
-        return context.failure(&failure);
+        return context.refusal(&failure);
     }
     context.shared.accept(&app);
+    if Verb::of(&context.fields).is_some_and(Verb::starts_runs) {
+        let identity = identity(&context, &app);
+        context.shared.sent().insert(identity, Timestamp::now());
+    }
     context.shared.redirect(&next)
 }
 

@@ -162,8 +162,7 @@ async fn activity(context: PageContext, Path(app): Path<String>) -> Result<Respo
         Some(error) => crate::model::history::activity(app, &query, Err(error.clone())),
     };
     let mut page = context.live_page(context.w.activity, &snapshot);
-    // The agent reads the history of each schedule for this page. With a longer interval, the page
-    // would turn grey between two refreshes.
+    // The agent reads the history of each schedule for this page.
     page.every = page.every.map(|seconds| 2 * seconds);
     Ok(render(&ActivityPage::new(
         page,
@@ -283,6 +282,7 @@ mod tests {
             source,
             apps: Mutex::new([("shop".to_owned(), entry)].into()),
             accepted_at: Mutex::default(),
+            sent_at: Mutex::default(),
         };
         PageContext::new(
             Arc::new(shared),

@@ -19,7 +19,6 @@ use crate::format::zone_name;
 use crate::model::app::App;
 use crate::model::run_log::{Coverage, Excerpt};
 use crate::terminal::quoted;
-use crate::user_request::ONE_TICK;
 
 /// Maximum number of lines on the page. The error is usually among the last ones.
 const MAX_LINES: usize = 500;
@@ -155,14 +154,9 @@ fn repetition(page: &Page, app: &App, row: &Row) -> Option<Action> {
                 .iter()
                 .any(|range| (range.first..=range.last).contains(&tick))
             {
-                let end = tick.checked_add(ONE_TICK).ok()?.to_string();
-                let fields = [
-                    ("do", "failed"),
-                    ("name", name),
-                    ("from", &start),
-                    ("to", &end),
-                ];
-                Action::new(page, page.w.run_failed, &fields, &format!("{run} --failed"))
+                let fields = [("do", "failed"), ("name", name), ("tick", &start)];
+                let arguments = format!("{run} --failed --tick {start}");
+                Action::new(page, page.w.run_failed_tick, &fields, &arguments)
             } else {
                 offer(
                     &[("do", "tick"), ("name", name), ("tick", &start)],

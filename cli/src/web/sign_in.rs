@@ -3,6 +3,7 @@
 //! A browser keeps one password for an address, and a proxy with basic authentication needs that
 //! one. A key in the address would reach the proxy's log. So the key comes in the body of a form.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use askama::Template;
@@ -21,6 +22,9 @@ use super::widgets::query;
 /// Maximum size of a form. Anybody can send one.
 const MAX_FORM: usize = 4 << 10;
 
+/// Field of the address with which the form says that the last key was wrong.
+const WRONG_KEY: &str = "wrong-key";
+
 /// The page has no style sheet, because that needs the key too.
 #[derive(Template)]
 #[template(path = "sign_in.html")]
@@ -37,17 +41,20 @@ pub(super) async fn offer_form(
 ) -> Response {
     let (mut head, body) = request.into_parts();
     let is_for_person = wants_page(&head.headers);
-    let mut page = SignInPage {
-        w: PageContext::new(shared, &head.headers, &head.uri).w,
-        is_wrong: false,
+    let context = PageContext::new(shared, &head.headers, &head.uri);
+    let mut fields = context.fields;
+    let page = SignInPage {
+        w: context.w,
+        is_wrong: fields.remove(WRONG_KEY).is_some(),
     };
+    let mut has_form = false;
     if head.method == Method::POST
         && let Some(key) = key_in_form(body).await
-        && let Some(uri) = with_key(&head.uri, key)
+        && let Some(uri) = with_key(&head.uri, fields.clone(), key)
     {
         head.method = Method::GET;
         head.uri = uri;
-        page.is_wrong = true;
+        has_form = true;
     }
 
     // This dashboard changes nothing, so no route needs a body.
@@ -59,7 +66,14 @@ pub(super) async fn offer_form(
     let (mut refusal, _) = response.into_parts();
     refusal.headers.remove(header::WWW_AUTHENTICATE);
     refusal.headers.remove(header::CONTENT_LENGTH);
-    (StatusCode::FORBIDDEN, refusal.headers, render(&page)).into_response()
+    if !has_form {
+        return (StatusCode::FORBIDDEN, refusal.headers, render(&page)).into_response();
+    }
+    // The browser's history must not keep the answer to a form, or Back would send that form again.
+    fields.remove("key");
+    fields.insert(WRONG_KEY.to_owned(), "true".to_owned());
+    let location = [(header::LOCATION, query(&fields))];
+    (StatusCode::SEE_OTHER, refusal.headers, location).into_response()
 }
 
 fn wants_page(headers: &HeaderMap) -> bool {
@@ -72,8 +86,7 @@ async fn key_in_form(body: Body) -> Option<String> {
 }
 
 /// Returns the address with the field `key`. It stays inside this process.
-fn with_key(uri: &Uri, key: String) -> Option<Uri> {
-    let mut fields = fields(uri.query().unwrap_or_default());
+fn with_key(uri: &Uri, mut fields: BTreeMap<String, String>, key: String) -> Option<Uri> {
     fields.insert("key".to_owned(), key);
     format!("{}{}", uri.path(), query(&fields)).parse().ok()
 }

@@ -11,7 +11,8 @@ use cabloy_crds::history::{History, Row};
 use cabloy_crds::job_report::Jobs;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
-use cabloy_crds::{CabloyCluster, request::Request, task_id::TaskId};
+use cabloy_crds::request::{Backfill, Request};
+use cabloy_crds::{CabloyCluster, task_id::TaskId};
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -26,7 +27,7 @@ use crate::model::app::{self, App};
 use crate::model::jobs::request_arguments;
 use crate::model::run_log::Excerpt;
 use crate::terminal::quoted;
-use crate::user_request::{self, Names, UserRequest};
+use crate::user_request::{self, Names, ONE_TICK, UserRequest};
 
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -467,6 +468,11 @@ fn arguments(request: &UserRequest) -> Option<String> {
         UserRequest::Suspend(names, _) => format!("suspend {}", list(names)),
         UserRequest::Resume(names) => format!("resume {}", list(names)),
         UserRequest::Add(Request::Trigger(name, _)) => format!("run {}", quoted(name)),
+        UserRequest::Add(Request::Repair(name, Backfill { from, to, .. }))
+            if to.duration_since(*from) <= ONE_TICK =>
+        {
+            format!("run {} --failed --tick {from}", quoted(name))
+        }
         UserRequest::Add(Request::Repair(name, _)) => format!("run {} --failed", quoted(name)),
         UserRequest::Add(Request::Rerun(task, _)) => format!("run {}", TaskId::Startup(task)),
         UserRequest::Add(Request::Cancel(name, _)) => format!("cancel {}", quoted(name)),

@@ -51,10 +51,10 @@ impl FailedTicks {
         self.ranges.iter().map(|range| range.ticks).sum()
     }
 
-    /// Returns whether no tick is listed.
+    /// Returns whether no tick is left, listed or not.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.ranges.is_empty()
+        self.ranges.is_empty() && self.unlisted == 0
     }
 
     /// Returns the latest ticks that keep the schedule from being ok.
@@ -95,12 +95,12 @@ mod tests {
     }
 
     #[test]
-    fn only_listed_ticks_count() {
+    fn unlisted_ticks_do_not_count_but_are_reported() {
         let mut failed = FailedTicks {
             unlisted: 7,
             ..FailedTicks::default()
         };
-        assert_eq!((failed.count(), failed.is_empty()), (0, true));
+        assert_eq!((failed.count(), failed.is_empty()), (0, false));
         failed.ranges = vec![range(2), range(3)];
         assert_eq!((failed.count(), failed.is_empty()), (5, false));
     }

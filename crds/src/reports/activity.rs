@@ -75,11 +75,15 @@ pub struct NamedRow {
 
 /// Results of one schedule over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Lane {
     /// One bit for each slot in which a run has succeeded. The lowest is the first slot.
     pub succeeded: u64,
     /// Result and end of another run, by slot. A failure replaces a cancelled run, and a newer one an older one.
     pub others: BTreeMap<u8, (Verdict, Timestamp)>,
+    /// Time before which the history may have dropped runs of the period. Absent if it has all of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub complete_since: Option<Timestamp>,
 }
 
 impl Activity {
@@ -87,7 +91,10 @@ impl Activity {
     pub fn add(&mut self, query: &Query, name: &str, rows: Vec<Row>) {
         for row in rows.into_iter().filter(|row| row.end >= query.since) {
             let lane = self.lanes.entry(name.to_owned()).or_default();
-            lane.add(query.slot(row.end), row.result, row.end);
+            let start = row.first_missed().unwrap_or(row.end);
+            for slot in query.slot(start)..=query.slot(row.end) {
+                lane.add(slot, row.result, row.end);
+            }
             if row.result.is_failure() || !query.only_failed {
                 self.rows.push(NamedRow {
                     name: name.to_owned(),
@@ -107,6 +114,7 @@ impl Activity {
     pub fn add_lane(&mut self, name: &str, other: Lane) {
         let lane = self.lanes.entry(name.to_owned()).or_default();
         lane.succeeded |= other.succeeded;
+        lane.complete_since = lane.complete_since.max(other.complete_since);
         for (slot, (result, end)) in other.others {
             lane.add(slot, result, end);
         }
@@ -177,6 +185,7 @@ mod tests {
         let lane = |succeeded, result, end| Lane {
             succeeded,
             others: BTreeMap::from([(1, (result, at(end)))]),
+            complete_since: None,
         };
         let mut activity = Activity::default();
         activity.add_lane("report", lane(0b011, Verdict::Failed, 1_110));
@@ -225,5 +234,22 @@ mod tests {
         };
         assert!(query.matches("app/shop.reStock"));
         assert!(!query.matches("report"));
+    }
+
+    #[test]
+    fn missed_ticks_that_share_a_row_cover_their_period() {
+        for (period_ms, slots) in [
+            (None, 5..=5),
+            (Some(300_000), 2..=5),
+            (Some(900_000), 0..=5),
+        ] {
+            let missed = Row {
+                period_ms,
+                ..Row::missed(at(1_550), 134)
+            };
+            let mut activity = Activity::default();
+            activity.add(&query(false), "report", vec![missed]);
+            assert!(activity.lanes["report"].others.keys().copied().eq(slots));
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! Agents of other releases read the stored rows. So add only optional fields.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,8 @@ pub struct Row {
     pub tick: Option<Timestamp>,
     /// Number of missed ticks up to `tick`, if this row stands for several.
     pub ticks: Option<u64>,
+    /// Time from the first of these ticks to the last one, if it is known.
+    pub period_ms: Option<u64>,
     /// Id of the trigger that requested the run.
     pub trigger: Option<String>,
     /// Id of the backfill that requested the run.
@@ -71,6 +74,7 @@ impl Row {
             shard: None,
             tick: None,
             ticks: None,
+            period_ms: None,
             trigger: None,
             backfill: None,
             revision: None,
@@ -96,6 +100,13 @@ impl Row {
             message: "no agent could start it in time".to_owned(),
             ..Self::new(Verdict::Missed, last)
         }
+    }
+
+    /// Returns the first missed tick, if this row stands for a period of them.
+    #[must_use]
+    pub fn first_missed(&self) -> Option<Timestamp> {
+        let period = Duration::from_millis(self.period_ms?);
+        self.end.checked_sub(period).ok()
     }
 
     /// Returns what identifies the run. Two leaders may each write a row for it, with other details.

@@ -258,7 +258,7 @@ pub struct ScheduleStatus {
     /// Name of the schedule.
     pub name: String,
     /// `Ok`, `NotRunYet`, `Running`, `Failed`, `Unknown`, `Missed`, `Overdue`, `Suspended`, `Paused`, `Disabled`,
-    /// `Ended` or `NoPod`.
+    /// `Cancelled`, `Ended` or `NoPod`.
     pub state: Option<String>,
     /// Reason why the schedule needs attention. Absent if it needs none.
     pub problem: Option<ScheduleProblem>,

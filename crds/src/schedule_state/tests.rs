@@ -42,6 +42,7 @@ fn evidence(report: Option<&ScheduleStatus>) -> Evidence<'_> {
         name: "nightly",
         is_suspended: false,
         has_pod: true,
+        has_leader: true,
         report,
         stored: None,
     }
@@ -106,6 +107,7 @@ fn a_cancelled_run_neither_hides_a_failure_nor_counts_as_success() {
     let after = |verdict| with(vec![cancelled(), result(0, verdict, "")]);
     assert_eq!(health(&after(Verdict::Done), 10), Health::Ok);
     assert_eq!(health(&after(Verdict::Failed), 10), Health::Failed);
+    assert_eq!(health(&with(vec![cancelled()]), 10), Health::Cancelled);
     let always = with(vec![cancelled(); MAX_RESULTS]);
     assert_eq!(health(&always, 10), Health::Unknown);
 }
@@ -248,5 +250,25 @@ fn without_a_report_only_a_schedule_of_the_resource_becomes_overdue() {
             ..evidence(None)
         };
         assert_eq!(evaluate(evidence, at(2 * DAY)).health, expected);
+    }
+}
+
+#[test]
+fn without_a_leader_a_stored_problem_stays_and_nothing_is_ok() {
+    let failed = Evaluation::problem(Health::Failed, ProblemKind::TickFailed, String::new());
+    for (evaluation, now, expected) in [
+        (Evaluation::plain(Health::Ok), 10, Health::Unknown),
+        (Evaluation::plain(Health::Running), 10, Health::Unknown),
+        (Evaluation::plain(Health::NotRunYet), 10, Health::Unknown),
+        (Evaluation::plain(Health::Ok), 2 * DAY, Health::Overdue),
+        (failed, 10, Health::Failed),
+    ] {
+        let next = Some(at(DAY));
+        let evidence = Evidence {
+            has_leader: false,
+            stored: Some(Stored { evaluation, next }),
+            ..evidence(None)
+        };
+        assert_eq!(evaluate(evidence, at(now)).health, expected);
     }
 }

@@ -31,6 +31,7 @@ pub(super) const MAX_COUNTED_MISSES: u64 = 10_000;
 #[derive(Default)]
 struct Misses {
     count: u64,
+    first: Option<Timestamp>,
     /// The last of them, for the history. The oldest comes first.
     latest: VecDeque<Timestamp>,
 }
@@ -151,12 +152,12 @@ impl ActiveSchedule {
     }
 
     fn record_misses(&mut self, missed: Misses) {
-        if let Some(last) = missed.latest.back() {
+        if let (Some(first), Some(last)) = (missed.first, missed.latest.back()) {
             self.state.miss(missed.count, *last);
             self.unsaved = true;
             self.unreported_misses += missed.count;
             self.rows
-                .extend(history::of_missed(missed.latest, missed.count));
+                .extend(history::of_missed(first, missed.latest, missed.count));
         }
     }
 
@@ -169,6 +170,7 @@ impl ActiveSchedule {
         now: Timestamp,
     ) {
         missed.count += 1;
+        missed.first = Some(missed.first.map_or(tick, |first| first.min(tick)));
         self.list_unattempted_tick(tick, now);
         if missed.latest.len() == MAX_MISSED_ROWS {
             missed.latest.pop_front();
@@ -218,7 +220,9 @@ impl ActiveSchedule {
                 self.open_run(RunKey::Tick(tick), now);
             }
         }
-        let count = missed.len() as u64;
-        self.rows.extend(history::of_missed(missed, count));
+        if let Some(&first) = missed.first() {
+            let count = missed.len() as u64;
+            self.rows.extend(history::of_missed(first, missed, count));
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Lists the ticks that failed or were missed. The state keeps only the last few results, but a person must be able to
 //! repeat all such ticks later, with `cabloy run --failed`. Consecutive ticks are stored as one range. A tick leaves
 //! the list when a run of it succeeds, when a person dismisses it, or a long time after the schedule works again.
+//! Older ticks for which the list has no room are counted, and that number stays for as long as they would have.
 
 use std::time::Duration;
 
@@ -103,7 +104,10 @@ impl ActiveSchedule {
         failed_ticks
             .ranges
             .retain(|range| Some(range.at) > self.schedule.dismiss);
-        failed_ticks.unlisted = 0;
+        // A list that is still full may have dropped ticks that the person has not seen.
+        if failed_ticks.ranges.len() < MAX_RANGES {
+            failed_ticks.unlisted = 0;
+        }
         if failed_ticks.is_empty() {
             failed_ticks.updated = None;
         }
@@ -247,8 +251,11 @@ impl ActiveSchedule {
             !is_made_up
         });
 
-        if failed_ticks.is_empty() {
+        let has_expired = |updated| elapsed(updated, success.at) > listed_for;
+        if failed_ticks.ranges.is_empty() && failed_ticks.updated.is_none_or(has_expired) {
             failed_ticks.unlisted = 0;
+        }
+        if failed_ticks.is_empty() {
             failed_ticks.updated = None;
         }
     }

@@ -237,7 +237,10 @@ impl StatusBuilder<'_> {
         add_log_commands(&mut self.findings, self.identity);
 
         let mut drafts = summarize(&self.findings, only_grows);
+        // A past event must not stand where people look for the reason why nothing runs.
+        let has_no_pod = |finding: &Finding| finding.kind() == ProblemKind::NoPod;
         if let Some(finding) = past.into_iter().next()
+            && !self.findings.iter().any(has_no_pod)
             && let [ready] = &mut drafts[..]
         {
             ready.message = shortened(finding.message);

@@ -86,15 +86,40 @@ local function outranks(row, other)
     return row.time > other.time
 end
 
--- Returns the JSON of a `Lane`.
-local function timeline(rows)
+local function slot_of(time)
+    return math.max(0, math.min(slots - 1, math.floor((time - since) * slots / period)))
+end
+
+-- Returns the row before which a full list may have dropped others, as `complete_since` does in the agent.
+local function oldest_of_full_list(rows)
+    local counts, firsts, found = {}, {}, nil
+    for _, row in ipairs(rows) do
+        counts[row.is_failure] = (counts[row.is_failure] or 0) + 1
+        if not firsts[row.is_failure] or row.time < firsts[row.is_failure].time then
+            firsts[row.is_failure] = row
+        end
+    end
+    for is_failure, row in pairs(firsts) do
+        if counts[is_failure] >= max_length and (not found or row.time > found.time) then
+            found = row
+        end
+    end
+    return found
+end
+
+-- Returns the JSON of a `Lane`. `cut` is the row before which it may lack runs.
+local function timeline(rows, cut)
     local successes, others = {}, {}
     for _, row in ipairs(rows) do
-        local slot = math.min(slots - 1, math.floor((row.time - since) * slots / period))
         if row.result == 'Done' then
-            successes[slot] = true
-        elseif not others[slot] or outranks(row, others[slot]) then
-            others[slot] = row
+            successes[slot_of(row.time)] = true
+        else
+            local missed_for = row.result == 'Missed' and tonumber(string.match(row.text, '"periodMs":(%d+)') or '')
+            for slot = slot_of(row.time - (missed_for or 0)), slot_of(row.time) do
+                if not others[slot] or outranks(row, others[slot]) then
+                    others[slot] = row
+                end
+            end
         end
     end
     local bits, marks = 0, {}
@@ -104,8 +129,9 @@ local function timeline(rows)
     for slot, row in pairs(others) do
         marks[tostring(slot)] = {row.result, field(row.text, '"end":"')}
     end
+    local complete_since = cjson.encode(cut and field(cut.text, '"end":"') or cjson.null)
     -- cjson would round the bits to 14 digits.
-    return string.format('{"succeeded":%.0f,"others":%s}', bits, cjson.encode(marks))
+    return string.format('{"succeeded":%.0f,"others":%s,"completeSince":%s}', bits, cjson.encode(marks), complete_since)
 end
 
 local histories, ends = {}, {}
@@ -114,6 +140,7 @@ for index = 1, #KEYS, 2 do
     read(rows, KEYS[index], PAGE, false)
     -- Missed ticks are written long after their time, and must not hide a newer failure.
     read(rows, KEYS[index + 1], max_length, true)
+    local cut = oldest_of_full_list(rows)
     rows = combine(rows)
 
     local texts, newest = {}, 0
@@ -127,7 +154,7 @@ for index = 1, #KEYS, 2 do
         end
     end
     if not wants_rows and #rows > 0 then
-        texts = {string.format('[%d,%.0f,%s]', #texts, newest, timeline(rows))}
+        texts = {string.format('[%d,%.0f,%s]', #texts, newest, timeline(rows, cut))}
     end
     histories[#histories + 1] = texts
     if budget <= 0 then

@@ -8,13 +8,14 @@ use cabloy_crds::resource::{self, CabloyClusterStatus};
 use jiff::Timestamp;
 
 use super::log::{leads, startups};
+use super::session::Session;
 use crate::model::app::{self, App, AppState};
 use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 
 /// Returns the state of the app, from what its agents report.
-pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now: Timestamp) -> App {
+pub fn app(session: &Session, agents: &BTreeMap<String, AgentStatus>, now: Timestamp) -> App {
     let leader = agents.values().find(|agent| leads(agent));
     let tasks = startups(agents);
     let status = CabloyClusterStatus {
@@ -23,10 +24,10 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
     };
     let cluster = CabloyCluster {
         status: Some(status),
-        ..cluster.clone()
+        ..session.cluster().clone()
     };
     let mut app = app::app_with(&cluster, None, &[], agents, &Operator::Absent, now);
-    app.has_queues = leader.is_some_and(|agent| agent.counted_queues.is_some());
+    app.has_queues = session.file().queues.is_some();
     app.watches_redis = false;
     app.pods = agents.values().map(pod).collect();
     for master in &mut app.masters {
@@ -40,6 +41,10 @@ pub fn app(cluster: &CabloyCluster, agents: &BTreeMap<String, AgentStatus>, now:
         Some(_) if app.needs_attention() => (AppState::Attention, String::new()),
         Some(_) => (AppState::Ok, String::new()),
     };
+    // A known cause, such as a lost Redis, replaces the guess in the message.
+    if let Some(cause) = app.cause_of_outage() {
+        app.reason = cause.reason.clone();
+    }
     app
 }
 

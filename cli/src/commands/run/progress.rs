@@ -131,7 +131,7 @@ impl<'a> ProgressTracker<'a> {
             && has_ended
             && shards
                 .iter()
-                .all(|shard| shard.is_reported && shard.failed_ticks.is_empty());
+                .all(|shard| shard.is_reported && shard.failed_ticks.ranges.is_empty());
         if done >= all || is_repaired {
             return Progress::Done;
         }

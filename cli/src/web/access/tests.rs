@@ -88,11 +88,19 @@ async fn a_person_behind_a_proxy_with_a_login_signs_in_with_a_form_and_reaches_t
         assert!(!form.contains("www-authenticate"), "{form}");
         assert!(!form.contains("wrong"), "{form}");
 
-        let post = format!("POST {link}");
-        let wrong = server.answer(&post, &headers, "key=a").await;
-        assert!(wrong.contains("The key is wrong."), "{wrong}");
+        let wrong = server
+            .answer(&format!("POST {link}"), &headers, "key=a")
+            .await;
+        assert!(
+            wrong.contains("location: ?queue=mail&wrong-key=true\r\n"),
+            "{wrong}"
+        );
         assert!(!wrong.contains("set-cookie"), "{wrong}");
+        let again = format!("{link}&wrong-key=true");
+        let form = server.answer(&format!("GET {again}"), &headers, "").await;
+        assert!(form.contains("The key is wrong."), "{form}");
 
+        let post = format!("POST {again}");
         let right = server.answer(&post, &headers, "key=a%2Bb").await;
         assert!(right.contains(&format!("location: {link}\r\n")), "{right}");
         assert!(right.contains("set-cookie: cabloy-key="), "{right}");

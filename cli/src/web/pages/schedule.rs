@@ -1,6 +1,7 @@
 //! The page of one schedule.
 
 use askama::Template;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::task_id::is_native;
 use cabloy_crds::texts::fill;
@@ -28,7 +29,8 @@ pub struct SchedulePage {
     failure: Option<String>,
     actions: Actions,
     failed_ticks: Vec<String>,
-    last_failure: Option<Timestamp>,
+    /// Says how many failed ticks the list has dropped.
+    unlisted: Option<String>,
     is_native: bool,
     coming: Vec<String>,
     /// Names the zone of all times.
@@ -61,10 +63,19 @@ impl SchedulePage {
     ) -> Self {
         let w = page.w;
         let schedule = view.worst;
-        let failure = cause(w, schedule, zone);
+        let is_outage = page.outage.is_some()
+            && matches!(
+                schedule.evaluation.problem,
+                Some(ProblemKind::NoPod | ProblemKind::NotReported)
+            );
+        let failure = if is_outage {
+            None
+        } else {
+            cause(w, schedule, zone)
+        };
         // The error at the top of the page is not repeated below.
         let quoted = schedule.failed_run();
-        let failed_ticks = Repair::of(view.shards).lines_without(quoted, w, zone);
+        let repair = Repair::of(view.shards);
         if let Some(quoted) = quoted {
             let error = w.explain(&quoted.reason, &quoted.message);
             for run in past.runs.iter_mut().filter(|run| run.message == error) {
@@ -92,8 +103,8 @@ impl SchedulePage {
                 .collect(),
             actions: actions(&page, view, zone),
             failure,
-            failed_ticks,
-            last_failure: Repair::of(view.shards).last_failure(),
+            failed_ticks: repair.lines_without(quoted, w, zone),
+            unlisted: w.unlisted_ticks(repair.unlisted),
             is_native: is_native(view.name),
             coming: times(schedule.next.iter().copied(), zone),
             times_in: fill(w.times_in, &[&zone_name(zone)]),
@@ -135,19 +146,11 @@ fn actions(page: &Page, view: &View<'_>, zone: &TimeZone) -> Actions {
         )
     };
     let mut all = Vec::new();
-    if let Some((from, to)) = Repair::of(view.shards).period() {
-        let (from, to) = (from.to_string(), to.to_string());
-        let fields = [
-            ("do", "failed"),
-            ("name", view.name),
-            ("from", &from),
-            ("to", &to),
-        ];
-        all.push(Action::new(
-            page,
+    if Repair::of(view.shards).runs() > 0 {
+        all.push(offer(
             w.run_failed,
-            &fields,
-            &format!("run {name} --failed"),
+            "failed",
+            format!("run {name} --failed"),
         ));
     }
     all.push(offer(w.run_now, "run", format!("run {name}")));

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::page::Page as Link;
+use cabloy_crds::problem::{ProblemKind, Trait};
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::fill;
@@ -28,7 +29,7 @@ pub(super) struct Summary {
 }
 
 /// Line for a fact.
-pub(super) struct Problem {
+pub struct Problem {
     pub class: &'static str,
     pub title: String,
     /// Page with more about it.
@@ -92,11 +93,34 @@ pub(super) fn summary(page: &Page, app: &App, is_laptop: bool, zone: &TimeZone) 
     }
 }
 
+/// Returns the line that says why no schedule can run.
+pub fn outage(page: &Page, app: &App, zone: &TimeZone) -> Option<Problem> {
+    let (reason, _) = app.problem_line(app.cause_of_outage()?, page.w);
+    let mut facts = facts(app, page.w, zone, &page.cli);
+    facts.retain(|fact| fact.title == reason);
+    lines(page, app, facts, zone).into_iter().next()
+}
+
 fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
+    let mut facts = facts(app, page.w, zone, &page.cli);
+    // Each queue can have a warning. They would push a failed schedule off the screen of a phone.
+    let is_schedule = |fact: &Fact| fact.topic == Topic::Schedule && fact.is_fault;
+    if let Some(last) = facts.iter().rposition(is_schedule) {
+        facts[..=last].sort_by_key(concerns_only_its_queue);
+    }
+    lines(page, app, facts, zone)
+}
+
+fn concerns_only_its_queue(fact: &Fact) -> bool {
+    let ends_pods = ProblemKind::named(&fact.title).is_some_and(|kind| kind.has(Trait::EndsPods));
+    matches!(fact.page, Some(Link::Queue(_))) && !ends_pods
+}
+
+fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Problem> {
     let w = page.w;
     let mut problems = Vec::new();
     let mut listed = BTreeSet::new();
-    for fact in facts(app, w, zone, &page.cli) {
+    for fact in facts {
         let Fact {
             topic,
             is_fault,
@@ -106,6 +130,14 @@ fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
             page: more,
         } = fact;
         let (title, message) = match topic {
+            // The page of the queue has the facts of the English message in the reader's language.
+            Topic::Problem
+                if let Some(Link::Queue(queue)) = &more
+                    && let advice = w.advised(&title, "")
+                    && !advice.is_empty() =>
+            {
+                ([w.reason(&title), queue].join(w.colon), advice)
+            }
             Topic::Problem => (w.reason(&title).to_owned(), w.advised(&title, &text)),
             // The usual advice would contradict the cause that Kubernetes names. No page has the
             // log or the Events of a pod, so the command stands here too.
@@ -190,5 +222,35 @@ mod tests {
         let text = summary(&page(), &app, false, &zone()).text;
         let expected = "3 of 4 pods ready, 2 of them without the agent.";
         assert!(text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn warnings_of_queues_follow_a_failed_schedule_and_are_in_one_language() {
+        let mut app = state(&json!({}));
+        app.diagnosis.retain(|finding| finding.task.is_some());
+        for (kind, queue) in [
+            (ProblemKind::JobsFailing, "mails"),
+            (ProblemKind::JobStalling, "images"),
+        ] {
+            let finding = Finding {
+                path: Some(format!("queues.{queue}")),
+                ..Finding::new(kind, "in English")
+            };
+            app.diagnosis.insert(0, finding);
+        }
+        let shown = |key| {
+            let w = Words::by_key(key).unwrap();
+            problems(&Page { w, ..page() }, &app, &zone())
+        };
+        let english = shown("en");
+        let titles: Vec<_> = english.iter().map(|line| &line.title).collect();
+        assert_eq!(
+            titles[..3],
+            ["JobStalling", "nightly-report", "JobsFailing"]
+        );
+        assert_eq!(english[2].message, "in English");
+        let chinese = &shown("zh")[2];
+        assert!(chinese.title.ends_with("：mails"), "{}", chinese.title);
+        assert!(!chinese.message.contains("English"), "{}", chinese.message);
     }
 }

@@ -118,7 +118,7 @@ fn a_stored_status_says_when_it_becomes_overdue() {
 fn the_summary_has_words_for_each_state_and_lists_the_worst_first() {
     assert_eq!(
         summary(Health::NAMES.map(|(health, _)| health)).unwrap(),
-        "1/12 ok, 1 failed, 1 unknown, 1 missed, 1 overdue, 1 no pod, 1 paused, 1 disabled, \
-         1 suspended, 1 running, 1 not run yet, 1 ended"
+        "1/13 ok, 1 failed, 1 unknown, 1 missed, 1 overdue, 1 no pod, 1 paused, 1 disabled, \
+         1 suspended, 1 running, 1 cancelled, 1 not run yet, 1 ended"
     );
 }

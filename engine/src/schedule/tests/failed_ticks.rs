@@ -162,3 +162,43 @@ fn a_dismissal_clears_the_failures_that_a_person_has_seen_and_no_later_one() {
         Health::Failed
     );
 }
+
+/// Returns a schedule of which each second tick has failed, 40 times, and whose 32 listed ticks were repeated.
+fn repeated_after_an_overflow() -> ActiveSchedule {
+    let mut active = active(every(1_000), 500);
+    for ms in (1_000..80_000).step_by(2_000) {
+        run_tick(&mut active, ms, OutcomeKind::Failed);
+        run_tick(&mut active, ms + 1_000, OutcomeKind::Done);
+    }
+    for (tick, ..) in ranges(&active) {
+        let repeated = FinishedRun {
+            backfill: Some("b".to_owned()),
+            at: at(80_500),
+            ..FinishedRun::done(at(tick))
+        };
+        active.update_failed_ticks(&repeated, IfCancelled::Ignore);
+    }
+    active
+}
+
+#[test]
+fn ticks_that_the_list_has_dropped_are_counted_until_they_expire() {
+    let mut active = repeated_after_an_overflow();
+    run_tick(&mut active, 81_000, OutcomeKind::Done);
+    let left = active.status().failed_ticks;
+    assert_eq!((left.count(), left.unlisted), (0, 8));
+
+    active.update_failed_ticks(&FinishedRun::done(at(3_700_000)), IfCancelled::Ignore);
+    assert!(active.status().failed_ticks.is_empty());
+}
+
+#[test]
+fn a_dismissal_clears_the_ticks_that_the_list_has_dropped() {
+    let mut active = repeated_after_an_overflow();
+    let mut dismissed = every(1_000);
+    dismissed.dismiss = active.status().failed_ticks.updated;
+    assert!(dismissed.dismiss.is_some());
+    active.update(dismissed, at(80_600)).unwrap();
+    drive(&mut active, 80_600);
+    assert!(active.status().failed_ticks.is_empty());
+}

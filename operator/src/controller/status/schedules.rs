@@ -82,6 +82,7 @@ pub(super) fn update(
             name,
             is_suspended,
             has_pod,
+            has_leader: observed.leader.is_some(),
             report,
             stored: stored.and_then(ScheduleStatus::stored),
         };

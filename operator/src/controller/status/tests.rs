@@ -307,6 +307,21 @@ fn without_a_pod_or_with_all_schedules_suspended_nothing_is_ok() {
 }
 
 #[test]
+fn without_a_leader_no_schedule_stays_ok() {
+    let spec = scheduled(&["tick"]);
+    let leads = observed(vec![leader_with(Verdict::Done)]);
+    let before = status_of(&spec, &leads, &rolled_out());
+    assert_eq!(before.schedule_summary.as_deref(), Some("1/1 ok"));
+    let follows = observed(vec![agent("web-1")]);
+    let (status, _) = compute_from(&spec, &follows, &rolled_out(), Some(&before));
+    assert_eq!(
+        status.schedule_summary.as_deref(),
+        Some("0/1 ok, 1 unknown")
+    );
+    assert_eq!(condition(&status, "SchedulesHealthy"), "Unknown:NoLeader");
+}
+
+#[test]
 fn the_status_names_the_startup_task_for_which_schedules_wait() {
     let spec =
         json!({ "startups": [{ "name": "migrate", "target": { "http": { "path": "/" } } }] });
