@@ -457,7 +457,8 @@ impl World {
         }
         for view in views::read(self).await {
             let view = view?;
-            if view.says != Says::Alarm && (view.is_well || harm.stops_reports()) {
+            let alarms = matches!(view.says, Says::Alarm | Says::NoLeader);
+            if !alarms && (view.is_well || harm.stops_reports()) {
                 return Err(view.text);
             }
         }

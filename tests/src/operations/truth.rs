@@ -15,6 +15,8 @@ pub enum Says {
     Ok,
     /// The first run is not over, or a run is being retried.
     Wait,
+    /// The state is unknown, because no pod leads. The log cannot refute that, because late ticks fill the gap.
+    NoLeader,
     /// Anything else.
     Alarm,
 }

@@ -80,6 +80,9 @@ fn table(output: &str, not_due: usize, has_new_schedule: bool) -> Result<View, S
         [] => Says::Ok,
         [only] if only == format!("{not_due} not run yet") => Says::Ok,
         _ if others.iter().all(waits) => Says::Wait,
+        [only] if only.ends_with("unknown") && cell(titles, row, "LEADER") == Some("") => {
+            Says::NoLeader
+        }
         _ => Says::Alarm,
     };
     let is_well = cell(titles, row, "READY") == Some("True");
@@ -98,6 +101,7 @@ fn status(output: &str, schedule: &str) -> Result<View, String> {
         .ok_or(&text)?;
     let says = match cell(titles, row, "RESULT").ok_or(&text)? {
         result if result.starts_with("ok") => Says::Ok,
+        "UNKNOWN" if line("shop ").is_some_and(|row| row.contains("no leader")) => Says::NoLeader,
         // What needs attention is in capitals.
         result if result.starts_with(char::is_uppercase) => Says::Alarm,
         _ => Says::Wait,
@@ -121,7 +125,8 @@ fn metrics(output: &str, resource: &str, schedule: &str) -> Result<View, String>
     let state = report.and_then(|line| line.split("state=\"").nth(1)?.split('"').next());
     let says = match state.ok_or(&text)? {
         "Ok" => Says::Ok,
-        "Running" | "NotRunYet" => Says::Wait,
+        "Running" | "Cancelled" | "NotRunYet" => Says::Wait,
+        "Unknown" if text.contains("reason=\"NoLeader\"") => Says::NoLeader,
         _ => Says::Alarm,
     };
     // It is a share, and the neighbour counts too.
