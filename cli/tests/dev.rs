@@ -366,6 +366,64 @@ fn the_dashboard_works_in_a_browser() {
 }
 
 #[test]
+#[ignore = "nightly"]
+fn nightly_pages_and_buttons_stay_true_through_failures_and_an_outage() {
+    require!(npm::available());
+    require!(chromium());
+    let schedules = [
+        ("flaky", "every: 1s"),
+        ("six", "every: 1s"),
+        ("fails", "every: 1s"),
+        ("held", "every: 1s, suspend: true"),
+        ("slow", "cron: '0 3 1 1 *', timeout: 1h"),
+    ]
+    .map(|(name, more)| {
+        let target = format!("{{http: {{path: /{name}}}}}");
+        format!("{{name: {name}, {more}, retry: {{limit: 0}}, target: {target}}}")
+    });
+    let file = generic_app(&format!(
+        "queues: {{prefix: bull}}\n  history: {{runs: 90}}\n  schedules: [{}]",
+        schedules.join(", ")
+    ));
+    let redis = Redis::builder().durable().start();
+    let server = redis.addr().to_string();
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--redis", &server]);
+    let scripts = npm::fixture("dashboard");
+    let mut app = child_command("node");
+    app.arg(scripts.join("flaky-app.js"))
+        .arg(dev.port.to_string());
+    let _app = Process::spawn("app", app, &dev.path("app.log")).unwrap();
+    dev.wait_for(&["six", "ok"], 0);
+
+    let log = dev.log();
+    let address = log
+        .split_whitespace()
+        .find(|word| word.starts_with("http://"));
+    let story = |name: &str| {
+        let mut node = child_command("node");
+        node.arg(scripts.join("requests.js"))
+            .args([name, address.unwrap()])
+            .args([dev.port, redis.addr().port()].map(|port| port.to_string()))
+            .env("NODE_PATH", npm::modules("dashboard"));
+        Process::spawn(name, node, &dev.path(&format!("{name}.log"))).unwrap()
+    };
+    let finish = |mut story: Process| {
+        let ended = try_until_blocking("the end of a story", 5 * SOON, || story.exited());
+        assert!(ended.unwrap().success(), "{}", story.log_tail(60));
+    };
+    for name in ["schedules", "jobs", "seldom", "chinese", "overflow"] {
+        finish(story(name));
+    }
+
+    redis.kill();
+    let mut outage = story("outage");
+    let has_seen_it = || outage.log_tail(5).contains("waiting") || outage.exited().is_some();
+    try_until_blocking("the pages of the outage", 5 * SOON, has_seen_it).unwrap();
+    redis.restart();
+    finish(outage);
+}
+
+#[test]
 fn three_agents_share_the_shards_and_the_log_says_which_ran_what() {
     let more = "    - {name: settle, every: 1s, shards: 3, runOn: AnyPod, target: {http: \
                 {path: /settle}}}\n";

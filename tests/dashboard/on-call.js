@@ -2,23 +2,14 @@
 //   node on-call.js job ADDRESS      from the queues to a poison job, and removes it
 //   node on-call.js stalls ADDRESS   from the queues to a job that keeps ending its process, and cancels it
 //   node on-call.js team LINK KEY    from the link in a message to the error of a run
-/* global document, innerWidth */
+/* global document */
 const assert = require('node:assert');
-const { AxeBuilder } = require('@axe-core/playwright');
-const { chromium } = require('playwright-core');
+const browser = require('./browser.js');
 
 const [story, address, key] = process.argv.slice(2);
 const FAILED_JOBS = 'tr:has-text("mails") a[aria-label^="Failed jobs"]';
 
-/** Checks the present page, and returns its text. */
-async function read(page, name) {
-  await page.waitForLoadState();
-  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${story}-${name}.png`, fullPage: true });
-  const { violations } = await new AxeBuilder({ page }).analyze();
-  assert.deepStrictEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), [], name);
-  assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the phone`);
-  return page.innerText('main');
-}
+const read = (page, name) => browser.read(page, `${story}-${name}`);
 
 const stories = {
   async job(open) {
@@ -85,13 +76,4 @@ const stories = {
   },
 };
 
-async function main() {
-  const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });
-  try {
-    await stories[story](async options => (await browser.newContext({ viewport: { width: 390, height: 800 }, ...options })).newPage());
-  } finally {
-    await browser.close();
-  }
-}
-
-main();
+browser.inBrowser(stories[story]);

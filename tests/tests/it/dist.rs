@@ -13,12 +13,13 @@ use cabloy_testkit::wait::until;
 use cabloy_testkit::{cabloy, require};
 use cabloy_tests::cluster::{Cluster, Shape};
 use cabloy_tests::images::{self, dockerfile::AGENT_SIZE};
+use cabloy_tests::require_node;
 use cabloy_tests::supervisor::check_node;
 use cabloy_tests::testbed::{POD, processes_of};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::getting_started;
+use crate::{getting_started, team_dashboard};
 
 /// Key with which `cabloy dev` signs calls.
 const KEY: &str = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
@@ -146,6 +147,18 @@ fn nightly_the_command_of_a_release_starts_without_a_c_library() {
     let files = download();
     let version = shell(files.path(), files.path(), "chroot . /cabloy --version");
     assert_eq!(version.trim(), format!("cabloy {}", images::VERSION));
+}
+
+#[tokio::test]
+#[ignore = "nightly"]
+async fn nightly_the_image_of_a_release_serves_a_team_behind_an_ingress() {
+    let files = download();
+    shell(
+        files.path(),
+        files.path(),
+        "mv cabloy-cli-*.image.tar cli.tar",
+    );
+    team_dashboard::behind_an_ingress(require_node!(), &files.path().join("cli.tar")).await;
 }
 
 #[tokio::test]

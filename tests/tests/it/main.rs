@@ -38,6 +38,7 @@ mod scale_out;
 mod startups;
 mod switchover;
 mod takeover;
+mod team_dashboard;
 mod terminations;
 mod ticks;
 mod upgrades;
