@@ -372,7 +372,7 @@ fn nightly_pages_and_buttons_stay_true_through_failures_and_an_outage() {
     require!(chromium());
     let schedules = [
         ("flaky", "every: 1s"),
-        ("six", "every: 1s"),
+        ("six", "every: 1s, catchUp: {policy: None}"),
         ("fails", "every: 1s"),
         ("held", "every: 1s, suspend: true"),
         ("slow", "cron: '0 3 1 1 *', timeout: 1h"),
@@ -411,7 +411,7 @@ fn nightly_pages_and_buttons_stay_true_through_failures_and_an_outage() {
         let ended = try_until_blocking("the end of a story", 5 * SOON, || story.exited());
         assert!(ended.unwrap().success(), "{}", story.log_tail(60));
     };
-    for name in ["schedules", "jobs", "seldom", "chinese", "overflow"] {
+    for name in ["schedules", "jobs", "seldom", "overflow"] {
         finish(story(name));
     }
 

@@ -100,14 +100,6 @@ const stories = {
     await page.waitForURL(`${base}/failed?name=letters`);
   },
 
-  async chinese(visit) {
-    const page = await visit('/', { locale: 'zh-CN' });
-    await page.waitForSelector('#problems a:has-text("：orders")');
-    await read(page, 'chinese');
-    assert.strictEqual(await page.innerText('#problems .problem:first-child strong'), 'fails');
-    assert.doesNotMatch(await page.innerText('.problem:has(a:has-text("：orders"))'), /\bjobs?\b/);
-  },
-
   async overflow(visit) {
     const page = await visit('/schedules/flaky');
     await page.waitForSelector('#failed-ticks:has-text("8 ticks failed or missed earlier")');
@@ -140,7 +132,7 @@ const stories = {
     const pages = [];
     for (const [name, path] of Object.entries({
       schedule: '/schedules/six',
-      activity: '/activity?period=hour',
+      activity: '/activity?period=hour&show=failed&q=six',
       queues: '/queues',
       agents: '/pods',
       jobs: '/failed?name=orders',

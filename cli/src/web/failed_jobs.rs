@@ -42,9 +42,10 @@ impl FailedPage {
         } else {
             [JobAction::Retry, JobAction::Remove]
         };
-        let actions = match failed.jobs.first() {
-            Some(newest) => actions(&page, &jobs, newest.failure.at, &order),
-            None => Actions::new(&page, []),
+        let actions = if failed.jobs.is_empty() {
+            Actions::new(&page, [])
+        } else {
+            actions(&page, &jobs, &order)
         };
         Self {
             actions,
@@ -59,12 +60,6 @@ impl FailedPage {
             now,
             page,
         }
-    }
-
-    /// Hides the buttons. They cover jobs up to the newest one on the page, so they belong only on the first page.
-    pub fn without_actions(mut self) -> Self {
-        self.actions = Actions::new(&self.page, []);
-        self
     }
 
     fn all_jobs(&self) -> JobSelector {
@@ -82,10 +77,10 @@ impl FailedPage {
         })
     }
 
-    /// Returns the link to the jobs of a cause. An empty error selects nothing.
+    /// Returns the link to the jobs of a cause. An agent of 0.6.0 cannot select them.
     fn link_of_cause(&self, cause: &Cause) -> Option<String> {
         Some(failed_link(&JobSelector {
-            pattern: Some(cause.error.parse().ok()?),
+            pattern: Some(cause.pattern.clone()?),
             ..self.all_jobs()
         }))
     }
@@ -113,10 +108,7 @@ mod tests {
         let mut failed = failed_jobs((0..12).map(|_| "no ink".to_owned()));
         let shown = html("", &failed);
         assert!(shown.contains("Errors of all 12 jobs") && !shown.contains("Tenant"));
-        assert!(
-            shown.contains(r#"href="failed?match=no+ink&#38;name=mails""#),
-            "{shown}"
-        );
+        assert!(shown.contains(r#"href="failed?match=cause%3A"#), "{shown}");
         failed.jobs[3].tenant = Some("acme".into());
         assert!(html("", &failed).contains("Tenant acme"));
     }

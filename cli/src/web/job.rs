@@ -8,7 +8,6 @@ use cabloy_crds::job_pattern::PatternError;
 use cabloy_crds::job_report::{Job, JobState};
 use cabloy_crds::native_requests::{JobAction, JobSelector};
 use cabloy_crds::queue_report::JobData;
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::action::{Action, Actions};
@@ -16,7 +15,6 @@ use super::layout::Page;
 use super::widgets::query;
 use crate::model::jobs::{
     actions_for, facts, remark_on_data, remark_on_stalls, request_arguments, selector_of, stack_of,
-    time_of_state,
 };
 
 /// Depth beyond which data is not indented further, so that the page stays small.
@@ -62,9 +60,8 @@ pub fn failed_link(jobs: &JobSelector) -> String {
     format!("failed{}", query(&fields_of(jobs)))
 }
 
-/// Offers these requests for the jobs as they were at `seen`.
-pub fn actions(page: &Page, jobs: &JobSelector, seen: Timestamp, order: &[JobAction]) -> Actions {
-    let seen = seen.to_string();
+/// Offers these requests for the jobs.
+pub fn actions(page: &Page, jobs: &JobSelector, order: &[JobAction]) -> Actions {
     let selector = fields_of(jobs);
     let offer = |action: &JobAction| {
         let label = match (action, &jobs.id) {
@@ -76,7 +73,7 @@ pub fn actions(page: &Page, jobs: &JobSelector, seen: Timestamp, order: &[JobAct
             (JobAction::Remove, None) => page.w.remove_all,
             (JobAction::Cancel, _) => page.w.cancel_job,
         };
-        let mut fields = vec![("do", action.verb()), ("at", &seen)];
+        let mut fields = vec![("do", action.verb())];
         fields.extend(
             selector
                 .iter()
@@ -125,19 +122,14 @@ impl JobPage {
             queue: queue.clone(),
             ..JobSelector::default()
         };
-        let (list_link, seen) = match job.state {
-            JobState::Failed => (failed_link(&list), time_of_state(&job)),
-            _ => (jobs_link(&list), job.details.started_at),
+        let list_link = match job.state {
+            JobState::Failed => failed_link(&list),
+            _ => jobs_link(&list),
         };
         let selector = selector_of(&queue, &job);
         Self {
             list_link,
-            actions: actions(
-                &page,
-                &selector,
-                seen.unwrap_or_default(),
-                actions_for(&job),
-            ),
+            actions: actions(&page, &selector, actions_for(&job)),
             facts: facts(&queue, &job, framework, page.w, zone),
             remark: remark_on_data(&data, page.w),
             data: indented(&data.unwrap_or_default().data),

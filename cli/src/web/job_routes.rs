@@ -186,7 +186,7 @@ pub(super) async fn failed_jobs(
         remarks.extend(why_none_is_kept(queue, context.w));
     }
 
-    // The buttons cover the jobs that the user sees, so the page does not change by itself.
+    // Each read searches all failed jobs of the queue, so the page does not change by itself.
     let mut page = Page {
         every: None,
         ..context.live_page(context.w.failed_jobs, &snapshot)
@@ -196,10 +196,7 @@ pub(super) async fn failed_jobs(
     } else if is_waiting {
         page.receipt = Some(Receipt::new(context.w, app));
     }
-    let mut page = FailedPage::new(page, selector, failed, remarks, Timestamp::now());
-    if after.is_some() {
-        page = page.without_actions();
-    }
+    let page = FailedPage::new(page, selector, failed, remarks, Timestamp::now());
     let mut response = render(&page);
     if is_waiting && let Some(reload) = reload(&context) {
         response.headers_mut().insert(header::REFRESH, reload);

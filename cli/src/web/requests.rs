@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
+use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
@@ -21,8 +22,10 @@ use super::pages::{self, ConfirmationPage};
 use super::widgets::{path_of, query};
 use crate::format::{local_zone, number, zone_name, zoned};
 use crate::model::app::App;
-use crate::model::failed_jobs::has_stalled_job;
-use crate::model::jobs::{obstacle_to_cancel, only_job, request_time, why_not_failed};
+use crate::model::failed_jobs::{has_stalled_job, request_until};
+use crate::model::jobs::{
+    obstacle_to_cancel, only_job, request_time, time_of_state, why_not_failed,
+};
 use crate::user_request::{self, Names, UserRequest};
 
 /// What a page or a form asks for, in its field `do`.
@@ -152,20 +155,21 @@ async fn scope_of_jobs(
             .into(),
         ..Scope::default()
     };
-    if let Ok(at) = context.field("at").parse() {
-        let until = request_time(at, Timestamp::now());
-        scope.fields.push(("at", until.to_string()));
-    }
+    let now = Timestamp::now();
     if action == JobAction::Cancel {
         let found = source
             .jobs(app, &jobs)
             .await
             .map_err(|why| context.unavailable(&why))?;
         let job = only_job(&found, w).map_err(|why| refusal(&why.to_string()))?;
-        return match obstacle_to_cancel(job, w) {
-            Some(why) => Err(refusal(why)),
-            None => Ok(scope),
-        };
+        if let Some(why) = obstacle_to_cancel(job, w) {
+            return Err(refusal(why));
+        }
+        let seen = job.details.started_at.or(time_of_state(job)).unwrap_or(now);
+        scope
+            .fields
+            .push(("at", request_time(seen, now).to_string()));
+        return Ok(scope);
     }
     let failed = source
         .failed_jobs(app, &jobs, None)
@@ -179,6 +183,8 @@ async fn scope_of_jobs(
         return Err(refusal(&why_not_failed(found.as_ref(), w)));
     }
 
+    let until = request_until(&failed, now).map_err(refusal)?;
+    scope.fields.push(("at", until.to_string()));
     // A person who knows one cause may not expect the others.
     let mut lines = vec![[w.failed_jobs, &number(failed.total)].join(w.colon)];
     for cause in failed.causes.iter().flat_map(|causes| &causes.rows) {
@@ -265,9 +271,18 @@ pub(super) async fn request_page(
     let subject = match tick {
         _ if name.is_empty() => snapshot.app.name.clone(),
         Some(tick) => format!("{name}{}{}", w.comma, zoned(tick, &zone)),
-        None => format!("{name} {}{}", context.field("job"), context.field("match"))
+        None => {
+            // The id of a cause says nothing to a person. The confirmation has its error.
+            let pattern = context.field("match").parse::<JobPattern>().ok();
+            let text = pattern.as_ref().and_then(JobPattern::text);
+            format!(
+                "{name} {}{}",
+                context.field("job"),
+                text.unwrap_or_default()
+            )
             .trim_end()
-            .to_owned(),
+            .to_owned()
+        }
     };
     let page = context.page(format!("{label}{}{subject}", w.colon), Some(&snapshot.app));
     Ok(render(&ConfirmationPage {

@@ -121,7 +121,12 @@ impl SchedulePage {
             past,
             target: schedule.target.clone(),
             settings: schedule.settings.clone(),
-            counts: counts.join(w.comma),
+            // Only the leader counts all kinds of results.
+            counts: if view.shards.iter().all(|shard| shard.is_reported) {
+                counts.join(w.comma)
+            } else {
+                w.unknown_state.to_owned()
+            },
             page,
         }
     }
