@@ -8,7 +8,7 @@
 mod announcer;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_config::{Guard as GuardConfig, StartupFlags};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
@@ -19,8 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::announcer::Reply;
 use self::announcer::{Announcement, Announcer};
-use super::startup_flags::{self, AppPhase};
-use crate::bullmq::scan::Scan;
+use super::startup_flags::{self, AppPhase, Search};
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
@@ -32,14 +31,6 @@ use crate::pod::{Identity, Pod};
 
 /// Interval in which a pod checks whether a heartbeat is due.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Maximum number of `SCAN` commands per heartbeat to search for flags of another revision. The number is high, because
-/// the app starts soon.
-const MAX_SCANS_OF_FIRST_POD: usize = 1_000;
-
-/// Maximum number of `SCAN` commands per heartbeat to search for flags of a failed start. They use a tenth of the
-/// capacity of Redis.
-const MAX_SCANS: usize = 100;
 
 /// Sends heartbeats until `stop`, and publishes their `replies`.
 pub(crate) async fn send_heartbeats(
@@ -54,7 +45,7 @@ pub(crate) async fn send_heartbeats(
         announcer: Announcer::default(),
         replies,
         is_first_pod: None,
-        scan: Scan::default(),
+        search: Search::new(AppPhase::Unknown, Instant::now()),
     };
     loop {
         config.mark_unchanged();
@@ -63,12 +54,13 @@ pub(crate) async fn send_heartbeats(
         let pause = if let Some(loaded) = pod.loaded()
             && let Some(guard) = &loaded.file.guard
         {
+            let mut pause = HEARTBEAT_INTERVAL;
             if pod.breakers.problem(OptionalTask::Heartbeat).is_none() {
                 let heartbeat = sender.send(&loaded, guard);
                 let sent = pod.breakers.run(OptionalTask::Heartbeat, heartbeat).await;
-                sent.or_log("send a heartbeat");
+                pause = sent.or_log("send a heartbeat").unwrap_or(pause);
             }
-            HEARTBEAT_INTERVAL
+            pause
         } else {
             Duration::MAX
         };
@@ -108,7 +100,7 @@ fn announcement(pod: &Pod, loaded: &LoadedConfig, guard: &GuardConfig) -> Announ
     let suspended = guard.requests.suspended.clone();
     let mut report = PodReport::new(&pod.identity.pod, &processes, suspended, is_healthy);
     if !is_draining {
-        report.add_problems(&processes, std::time::Instant::now());
+        report.add_problems(&processes, Instant::now());
     }
     // Only a pod whose processes get the desired state can acknowledge it.
     let has_report = processes.are_watched && !report.is_empty();
@@ -150,17 +142,17 @@ struct HeartbeatSender<'a> {
     /// Whether this is the first pod of its revision, and has yet to remove the old flags. `None` until known.
     is_first_pod: Option<bool>,
     /// Search for startup flags.
-    scan: Scan,
+    search: Search,
 }
 
 impl HeartbeatSender<'_> {
-    /// Writes a heartbeat if one is due, and removes the startup flags if they are stale. After an error, the next call
-    /// tries again.
+    /// Writes a heartbeat if one is due, and removes the startup flags if they are stale. Returns the pause until the
+    /// next call. After an error, that call tries again.
     async fn send(
         &mut self,
         loaded: &Arc<LoadedConfig>,
         guard: &GuardConfig,
-    ) -> Result<(), RoleError> {
+    ) -> Result<Duration, RoleError> {
         let phase = AppPhase::of(&self.pod.app.borrow());
         let announcement = announcement(self.pod, loaded, guard);
         let reply = self
@@ -179,21 +171,27 @@ impl HeartbeatSender<'_> {
         self.is_first_pod = Some(is_first_pod);
 
         let framework = loaded.file.app.framework;
-        if !startup_flags::are_stale(framework, phase, is_first_pod, reply.other_starting_pods) {
-            return Ok(());
+        let are_stale =
+            startup_flags::are_stale(framework, phase, is_first_pod, reply.other_starting_pods);
+        if !are_stale || self.search.phase != phase {
+            self.search = Search::new(phase, Instant::now());
         }
-        let max_scans = if is_first_pod {
-            MAX_SCANS_OF_FIRST_POD
-        } else {
-            MAX_SCANS
-        };
-        let is_complete = self.remove_flags(loaded, guard, max_scans).await?;
+        // The first pod repeats its search only after an error.
+        let is_due = is_first_pod || self.search.is_due(Instant::now());
+        if !are_stale || !is_due {
+            return Ok(HEARTBEAT_INTERVAL);
+        }
+        let is_complete = self.remove_flags(loaded, guard).await?;
+        if !is_complete {
+            // The app starts soon.
+            return Ok(Duration::ZERO);
+        }
 
-        if is_first_pod && is_complete {
+        if is_first_pod {
             self.record_started_revision(loaded, guard).await?;
             self.is_first_pod = Some(false);
         }
-        Ok(())
+        Ok(HEARTBEAT_INTERVAL)
     }
 
     /// Continues the search for flags, and removes them. Returns whether the search has reached the last key.
@@ -201,7 +199,6 @@ impl HeartbeatSender<'_> {
         &mut self,
         loaded: &LoadedConfig,
         guard: &GuardConfig,
-        max_scans: usize,
     ) -> Result<bool, RoleError> {
         let StartupFlags {
             role,
@@ -213,8 +210,7 @@ impl HeartbeatSender<'_> {
             Some(active) => RoleClient::open_at(connections, name, active).await?,
             None => RoleClient::open(connections, loaded, role).await?,
         };
-        let removed =
-            startup_flags::remove(&mut client.connection, &mut self.scan, pattern, max_scans).await;
+        let removed = self.search.step(&mut client.connection, pattern).await;
         let (count, is_complete) = removed.map_err(|error| client.error(&error))?;
 
         if count > 0 {

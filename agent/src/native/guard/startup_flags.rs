@@ -8,6 +8,8 @@
 //! The preload handles failed starts for each startup separately (`preload/debounce.cjs`), but in Vona only if it has
 //! found the app and the agent.
 
+use std::time::{Duration, Instant};
+
 use cabloy_crds::agent_status::{AppFailure, AppStatus};
 use cabloy_crds::enums::Framework;
 use cabloy_crds::names::{CACHE_ROLE, WORKER_ROLE};
@@ -15,6 +17,12 @@ use redis::RedisResult;
 
 use crate::bullmq::scan::Scan;
 use crate::redis::dial::Connection;
+
+/// Time after which a step of the search ends, so that the pod's next heartbeat is not late.
+const MAX_STEP: Duration = Duration::from_millis(250);
+
+/// Longest pause after a search, for each `SCAN` that it took.
+const PAUSE_PER_SCAN: Duration = Duration::from_secs(1);
 
 /// Phase of the app's start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,34 +90,85 @@ pub fn are_stale(
     }
 }
 
-/// Removes flags with at most `max_scans` `SCAN` commands. Returns the number of removed flags, and whether the search
-/// has reached the last key.
+/// Search for flags while the app stays in one phase.
 ///
-/// # Errors
-/// Returns an error if the Redis server does not answer, or answers with an error.
-pub async fn remove(
-    connection: &mut Connection,
-    scan: &mut Scan,
-    pattern: &str,
-    max_scans: usize,
-) -> RedisResult<(u64, bool)> {
-    let mut count = 0;
-    for _ in 0..max_scans {
-        let (flags, is_last) = scan.next(connection, pattern).await?;
-        if !flags.is_empty() {
-            let removed: u64 = redis::cmd("DEL").arg(flags).query_async(connection).await?;
-            count += removed;
-        }
-        if is_last {
-            return Ok((count, true));
+/// A Vona app that crashes in its startups is always down, so one search for each phase would miss its later starts.
+/// But Kubernetes doubles the delay of each restart, and so the searches get rarer too.
+#[derive(Debug)]
+pub(super) struct Search {
+    pub phase: AppPhase,
+    began: Instant,
+    scan: Scan,
+    /// Number of `SCAN` commands since the first key.
+    scans: u32,
+    due: Instant,
+}
+
+impl Search {
+    pub(super) fn new(phase: AppPhase, now: Instant) -> Self {
+        Self {
+            phase,
+            began: now,
+            scan: Scan::default(),
+            scans: 0,
+            due: now,
         }
     }
-    Ok((count, false))
+
+    pub(super) fn is_due(&self, now: Instant) -> bool {
+        now >= self.due
+    }
+
+    /// Removes flags for a short time. Returns their number, and whether the search has reached the last key.
+    pub(super) async fn step(
+        &mut self,
+        connection: &mut Connection,
+        pattern: &str,
+    ) -> RedisResult<(u64, bool)> {
+        let end = Instant::now() + MAX_STEP;
+        let mut count = 0;
+        while Instant::now() < end {
+            let (flags, is_last) = self.scan.next(connection, pattern).await?;
+            self.scans += 1;
+            if !flags.is_empty() {
+                let removed: u64 = redis::cmd("DEL").arg(flags).query_async(connection).await?;
+                count += removed;
+            }
+            if is_last {
+                self.finish(Instant::now());
+                return Ok((count, true));
+            }
+        }
+        Ok((count, false))
+    }
+
+    fn finish(&mut self, now: Instant) {
+        let longest = PAUSE_PER_SCAN * std::mem::take(&mut self.scans);
+        self.due = now + longest.min(now - self.began);
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_searches_of_an_app_that_stays_down_get_rarer() {
+        for (scans, expected) in [(1, 3_600), (100, 43), (1_000, 14)] {
+            let start = Instant::now();
+            let mut search = Search::new(AppPhase::Down, start);
+            let mut searches = 0;
+            for second in 0..3_600 {
+                let now = start + Duration::from_secs(second);
+                if search.is_due(now) {
+                    search.scans = scans;
+                    search.finish(now);
+                    searches += 1;
+                }
+            }
+            assert_eq!(searches, expected, "in an hour, with {scans} SCAN each");
+        }
+    }
 
     #[test]
     fn flags_are_removed_only_while_no_app_is_at_its_startups() {
