@@ -6,6 +6,7 @@
 use cabloy_crds::foreign_text::ends;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, ParsingError, RedisResult, Value};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::limits;
 use crate::redis::dial::Connection;
@@ -13,6 +14,12 @@ use crate::redis::error::classify;
 
 /// Maximum number of bytes that the agent keeps of an error, a result or the id of a job.
 pub(crate) const MAX_TEXT: usize = 1_024;
+
+/// Number of events in the first page of a [`Reader`].
+const FIRST_PAGE: usize = 100;
+
+/// Limits the readers that are past their first page, and so the memory of all.
+static LONG_READS: Semaphore = Semaphore::const_new(8);
 
 /// Entry of a stream: its position, and its fields with their values.
 type Entry = (String, Vec<(Vec<u8>, Vec<u8>)>);
@@ -100,8 +107,41 @@ pub(crate) fn command(stream: &str, after: &str, count: usize) -> Cmd {
     command
 }
 
+/// Reads the new events of one stream. Hundreds may work side by side, because most need only one short page.
+pub(crate) struct Reader {
+    stream: String,
+    page_size: usize,
+    is_first_page: bool,
+    permit: Option<SemaphorePermit<'static>>,
+}
+
+impl Reader {
+    pub(crate) fn new(stream: String, page_size: usize) -> Self {
+        Self {
+            stream,
+            page_size,
+            is_first_page: true,
+            permit: None,
+        }
+    }
+
+    pub(crate) async fn next(
+        &mut self,
+        connection: &mut Connection,
+        after: &str,
+    ) -> RedisResult<Page> {
+        if std::mem::take(&mut self.is_first_page) {
+            return read(connection, &self.stream, after, FIRST_PAGE).await;
+        }
+        if self.permit.is_none() {
+            self.permit = LONG_READS.acquire().await.ok();
+        }
+        read(connection, &self.stream, after, self.page_size).await
+    }
+}
+
 /// Reads the same page as [`command`].
-pub(crate) async fn read(
+async fn read(
     connection: &mut Connection,
     stream: &str,
     after: &str,

@@ -23,10 +23,12 @@ use cabloy_crds::agent_config::{AgentFile, Guard as GuardConfig};
 use cabloy_crds::agent_status::{GuardStatus, Problem, ScheduleStatus};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::startup::RuntimeEnvironment;
+use jiff::{SignedDuration, Timestamp};
 use prometheus_client::metrics::counter::Counter;
+use tokio::time::Instant;
 
 use self::recent_move::RecentMove;
-use self::restore_and_trim::GuardSession;
+use self::restore_and_trim::{GuardSession, Restored};
 use super::results::{self, PollContext};
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};
@@ -41,6 +43,7 @@ use crate::pod::history::HistoryLog;
 use crate::redis::dial::Connection;
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::side_by_side;
 
 /// Interval between polls during a rollout.
 const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -48,8 +51,14 @@ const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Outside a rollout, each schedule of each tenant adds this to the pause between polls. It limits the load on Redis.
 const INTERVAL_PER_SCHEDULE: Duration = Duration::from_millis(1);
 
-/// Maximum interval between polls. An older report would look like an overdue tick.
+/// Maximum interval between polls.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Time after a tick for which `next` still names it exactly.
+const USUAL_POLL_AGE: SignedDuration = SignedDuration::from_secs(5);
+
+/// Age from which on a poll is no evidence that ticks run.
+const MAX_POLL_AGE: Duration = Duration::from_mins(5);
 
 /// Delay after a poll has found more than fits into memory. Each such poll reads up to the limit.
 const TOO_LARGE_PAUSE: Duration = Duration::from_mins(1);
@@ -58,7 +67,32 @@ const TOO_LARGE_PAUSE: Duration = Duration::from_mins(1);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GuardFindings {
     pub status: Option<GuardStatus>,
-    pub schedules: Option<Arc<[ScheduleStatus]>>,
+    /// With the start of the poll that has read them.
+    schedules: Option<(Instant, Arc<[ScheduleStatus]>)>,
+}
+
+impl GuardFindings {
+    /// Returns the native schedules as they are reported at `now`.
+    pub(crate) fn schedules(&self, now: Timestamp) -> Option<Vec<ScheduleStatus>> {
+        let (read_at, schedules) = self.schedules.as_ref()?;
+        let mut schedules = schedules.to_vec();
+        for schedule in &mut schedules {
+            schedule.next = schedule
+                .next
+                .map(|next| next_tick(next, read_at.elapsed(), now));
+        }
+        Some(schedules)
+    }
+}
+
+/// Readers call a schedule overdue if its `next` tick is long past. But a tick that has passed since the last poll has
+/// probably run, so the `age` of that poll does not count as a delay. The next poll shows a tick that really waits.
+fn next_tick(next: Timestamp, age: Duration, now: Timestamp) -> Timestamp {
+    if now.duration_since(next) < USUAL_POLL_AGE {
+        return next;
+    }
+    let shifted = next.checked_add(age.min(MAX_POLL_AGE));
+    shifted.map_or(next, |shifted| shifted.min(now))
 }
 
 /// Duty that guards native schedules.
@@ -170,6 +204,7 @@ impl Guard {
         let session = slot.insert(session);
         session.events.cancel();
 
+        let read_at = Instant::now();
         let mut snapshot = session.read_snapshot(connection, revisions).await?;
         let missing = session.state.observe(&snapshot, revisions);
         snapshot.drop_jobs();
@@ -222,7 +257,7 @@ impl Guard {
             problems: results.problems,
             findings: GuardFindings {
                 status: Some(status),
-                schedules: Some(results.schedules.into()),
+                schedules: Some((read_at, results.schedules.into())),
             },
         })
     }
@@ -236,20 +271,34 @@ impl Guard {
         now: i64,
         round: Round<'_>,
     ) -> Result<Lease, QueueError> {
-        for schedule in missing {
-            // The lease may have ended while the agent waited for Redis.
-            if !round.term.may_claim() {
-                tracing::debug!("stops restoring schedules: the lease has ended");
-                return Ok(Lease::Lost);
-            }
-            let restore = session.restore(connection, schedule, now, &self.restored);
-            if let Some(higher_token) = restore.await? {
-                tracing::debug!(
-                    higher_token,
-                    "stops restoring schedules: a newer leader has written"
-                );
-                round.elector.raise_min_token(higher_token);
-                return Ok(Lease::Lost);
+        let shared = &*session;
+        let restores =
+            side_by_side::all(connection, missing, |mut connection, schedule| async move {
+                // The lease may have ended while the agent waited for Redis.
+                if !round.term.may_claim() {
+                    return Ok(None);
+                }
+                let restore = shared.restore(&mut connection, schedule, now, &self.restored);
+                Ok(Some(restore.await))
+            });
+        let restores = restores.await?;
+        for (schedule, restored) in missing.iter().zip(restores) {
+            match restored.transpose()? {
+                Some(Restored::Done(tick)) => session.record_restored(schedule, now, tick),
+                Some(Restored::Skipped) => {}
+                Some(Restored::Ended) => session.state.give_up(schedule),
+                Some(Restored::Fenced(higher_token)) => {
+                    tracing::debug!(
+                        higher_token,
+                        "stops restoring schedules: a newer leader has written"
+                    );
+                    round.elector.raise_min_token(higher_token);
+                    return Ok(Lease::Lost);
+                }
+                None => {
+                    tracing::debug!("stops restoring schedules: the lease has ended");
+                    return Ok(Lease::Lost);
+                }
             }
         }
 
@@ -327,5 +376,26 @@ fn not_guarded(error: &ScheduleError) -> Report<GuardFindings> {
             path: None,
         }],
         ..Report::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_age_of_a_poll_is_no_delay_of_a_tick() {
+        let now = Timestamp::from_second(10_000).unwrap();
+        for (late, age, reported, case) in [
+            (-20, 50, -20, "the tick is ahead"),
+            (2, 3, 2, "the usual poll"),
+            (45, 60, 0, "a slow poll"),
+            (100, 10, 90, "the clock of Redis is behind"),
+            (400, 400, 100, "the guard hangs"),
+        ] {
+            let next = now - SignedDuration::from_secs(late);
+            let next = next_tick(next, Duration::from_secs(age), now);
+            assert_eq!(now.duration_since(next).as_secs(), reported, "{case}");
+        }
     }
 }

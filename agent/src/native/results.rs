@@ -28,11 +28,12 @@ use cabloy_crds::native_requests::{NativeRequests, suspends};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::native_name;
 use cabloy_redlock::ErrorKind;
+use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use redis::RedisResult;
 use tokio::time::Instant;
 
-use self::jobs::{FinishedJob, JobReader};
+use self::jobs::FinishedJob;
 use self::next_ticks::{TenantQueue, time};
 use self::other_servers::OtherServers;
 use self::saved_results::SavedResults;
@@ -52,6 +53,7 @@ use crate::pod::history::HistoryLog;
 use crate::redis::Server;
 use crate::redis::dial::Connection;
 use crate::redis::error::classify;
+use crate::redis::side_by_side;
 
 /// Maximum number of schedules in the status.
 const MAX_SCHEDULES: usize = 500;
@@ -271,19 +273,30 @@ impl ResultWatch {
 
         let mut observations = BTreeMap::<_, Observed>::new();
         let mut finished = Vec::new();
-        for queue in context.scheduled_queues() {
-            let mut reader = JobReader::new(connection, context, &queue, &mut self.saved.cursors);
-            let active = reader.read(&mut finished).await?;
+        let queues: Vec<_> = context.scheduled_queues().collect();
+        let cursors = &mut self.saved.cursors;
+        let names = BTreeMap::new();
+        let active = jobs::read_all(connection, context, &queues, cursors, &names, &mut finished);
+        let active = active.await?;
 
-            let next_jobs = next_jobs::read(connection, context.keys, &queue, snapshot.now).await?;
+        let queues = queues.iter().zip(&active);
+        let mut reads = side_by_side::each(
+            connection,
+            queues,
+            |mut connection, (queue, active)| async move {
+                let next_jobs =
+                    next_jobs::read(&mut connection, context.keys, queue, snapshot.now).await?;
+                if active.is_empty() {
+                    wake_idle_worker(&mut connection, context.keys, queue, snapshot.now).await?;
+                }
+                Ok((queue, active, next_jobs))
+            },
+        );
+        while let Some((queue, active, next_jobs)) = reads.try_next().await? {
             for (name, key) in queue.keys(context.revisions.newest.iter()) {
                 let observed = observations.entry(name.clone()).or_default();
                 let next_job = next_jobs.get(key.as_str()).copied().unwrap_or_default();
-                queue.add_to(observed, (&name, key), next_job, &active, snapshot.now);
-            }
-
-            if active.is_empty() {
-                wake_idle_worker(connection, context.keys, &queue, snapshot.now).await?;
+                queue.add_to(observed, (&name, key), next_job, active, snapshot.now);
             }
         }
 

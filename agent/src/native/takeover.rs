@@ -25,6 +25,7 @@ use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::redis::dial::Connection;
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::RoleConnections;
+use crate::redis::side_by_side;
 
 /// Duty that removes replaced native schedules from the queues.
 pub(crate) struct Remover {
@@ -146,18 +147,26 @@ impl NativeSchedules {
         natives: &BTreeSet<&str>,
     ) -> RedisResult<u64> {
         self.queues.search(connection).await?;
-        let mut removed = 0;
-        for (native, queue) in self.existing(connection, natives).await? {
-            if self.remove_from(connection, native, &queue).await? {
-                tracing::info!(
-                    native,
-                    queue,
-                    "removed a native schedule that is taken over"
-                );
-                removed += 1;
-            }
-        }
-        Ok(removed)
+        let existing = self.existing(connection, natives).await?;
+        let schedules = &*self;
+        let removals = side_by_side::all(
+            connection,
+            existing,
+            |mut connection, (native, queue)| async move {
+                let is_removed = schedules
+                    .remove_from(&mut connection, native, &queue)
+                    .await?;
+                if is_removed {
+                    tracing::info!(
+                        native,
+                        queue,
+                        "removed a native schedule that is taken over"
+                    );
+                }
+                Ok(u64::from(is_removed))
+            },
+        );
+        Ok(removals.await?.into_iter().sum())
     }
 
     fn key(&self, queue: &str, name: &str) -> String {

@@ -29,8 +29,11 @@ use crate::http::server::Client;
 use crate::http::server::serve;
 use crate::native::queues::{self, CountError, JobQuery, report};
 
-/// Limits the reads of the history and of failed jobs, which load Redis.
+/// Limits the reads of the history, which load Redis.
 static EXPENSIVE_READS: Semaphore = Semaphore::const_new(1);
+
+/// Limits the lists of jobs. The server of the queues may be slow while that of the history is not.
+static LISTS: Semaphore = Semaphore::const_new(1);
 
 /// Limits the searches through all failed jobs of a queue.
 static SEARCHES: Semaphore = Semaphore::const_new(1);
@@ -297,10 +300,10 @@ async fn answer_with_jobs<T: serde::Serialize>(
         Err(refusal) => return refusal.into_response(),
     };
     let listed = {
-        // A search takes seconds and holds little memory, so the history need not wait for it.
+        // A search takes seconds and holds little memory, so other lists need not wait for it.
         let _permit = match query.jobs.pattern {
             Some(_) => SEARCHES.acquire().await,
-            None => EXPENSIVE_READS.acquire().await,
+            None => LISTS.acquire().await,
         };
         match overview.pod.loaded() {
             Some(loaded) => list(&loaded, query).await,

@@ -72,7 +72,7 @@ impl Overview {
             .guard
             .get()
             .findings
-            .schedules
+            .schedules(now)
             .unwrap_or_default();
         let loaded = self.pod.loaded();
         let terminations = match &loaded {
@@ -82,7 +82,7 @@ impl Overview {
         let engine = term.engine.lock();
         engine
             .schedules()
-            .chain(native.iter().cloned())
+            .chain(native)
             .map(|mut status| {
                 for run in &mut status.results {
                     explain_run(terminations, run);

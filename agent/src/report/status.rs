@@ -96,7 +96,7 @@ impl Overview {
             receivers: self.notifications.get().findings,
             election,
             schedules,
-            native_schedules: guard.schedules.map(|native| native.to_vec()),
+            native_schedules: guard.schedules(self.pod.time()),
             removed_runs,
             startups: board.startups.clone(),
             migrating_since: self.pod.processes.borrow().migrating_since(),

@@ -134,6 +134,34 @@ async fn lists_and_requests_take_fewer_round_trips_than_the_app_has_tenants() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_first_poll_of_the_guard_takes_fewer_round_trips_than_the_app_has_tenants() {
+    let server = Redis::start();
+    let schedule = "local name = tenant .. '.shop.schedule.sync'
+        redis.call('HSET', root .. 'meta', 'version', 'bullmq:5')
+        redis.call('ZADD', root .. 'repeat', 4000000000000, name)
+        redis.call('HSET', root .. 'repeat:' .. name, 'name', name, 'every', 60000)";
+    fill(&server, "a-schedule.queue.schedule", 200, schedule);
+    let (stage, proxy) = behind_proxy(&server).await;
+    stage.files.edit(|file| {
+        file["queues"] = json!(null);
+        file["guard"] = json!({
+            "role": "queue", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
+            "startups": {"role": "queue", "keys": "worker_shop:0!a-startup.cacheRedis.startupDebounce!startupDebounce:*"},
+            "history": {"completed": 10, "failed": 10},
+        });
+    });
+    let agent = stage.agent("a").start();
+    let status = agent
+        .until("the schedule", |status| {
+            let schedules = status.native_schedules.as_ref();
+            schedules.is_some_and(|schedules| !schedules.is_empty())
+        })
+        .await;
+    assert_eq!(status.guard.unwrap().schedules, 200);
+    assert!(proxy.round_trips() < 150, "{}", proxy.round_trips());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_backlog_of_one_queue_reads_no_other_queue() {
     let server = Redis::start();
     fill(&server, "shop.queue.render", 300, "");

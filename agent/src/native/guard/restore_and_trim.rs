@@ -41,6 +41,18 @@ pub(crate) struct GuardSession {
     trimmed: u64,
 }
 
+/// How the attempt to restore a schedule has ended.
+pub(super) enum Restored {
+    /// Its next job has this tick.
+    Done(i64),
+    /// It exists again, or none of its jobs is known.
+    Skipped,
+    /// It has no further tick.
+    Ended,
+    /// A leader with this higher token has written.
+    Fenced(u64),
+}
+
 impl GuardSession {
     /// Continues from the state that earlier leaders have saved.
     pub(super) async fn load(
@@ -80,17 +92,17 @@ impl GuardSession {
         Ok(snapshot)
     }
 
-    /// Restores a schedule with its next job. Returns the token of another leader if it is higher.
+    /// Restores a schedule with its next job.
     pub(super) async fn restore(
-        &mut self,
+        &self,
         connection: &mut Connection,
         missing: &Missing,
         now: i64,
         counter: &Counter,
-    ) -> Result<Option<u64>, QueueError> {
+    ) -> Result<Restored, QueueError> {
         let Missing { queue, key } = missing;
         let Some(known) = self.state.queues.get(queue) else {
-            return Ok(None);
+            return Ok(Restored::Skipped);
         };
         let Some(template) = known.templates.get(key) else {
             tracing::trace!(
@@ -98,7 +110,7 @@ impl GuardSession {
                 key,
                 "cannot restore a schedule: none of its jobs is known"
             );
-            return Ok(None);
+            return Ok(Restored::Skipped);
         };
 
         let mut tick = match known.seen.get(key).map(|seen| seen.last) {
@@ -123,12 +135,11 @@ impl GuardSession {
                         "restored a deleted native schedule"
                     );
                     counter.inc();
-                    self.record_restored(missing, now, job.tick);
-                    return Ok(None);
+                    return Ok(Restored::Done(job.tick));
                 }
                 Restore::Exists => {
                     tracing::debug!(queue, key, "a missing schedule exists again");
-                    return Ok(None);
+                    return Ok(Restored::Skipped);
                 }
                 Restore::TickTaken => {
                     tracing::debug!(
@@ -139,17 +150,16 @@ impl GuardSession {
                     );
                     tick = template.next_after(job.tick, Some(job.tick));
                 }
-                Restore::Fenced(token) => return Ok(Some(token)),
+                Restore::Fenced(token) => return Ok(Restored::Fenced(token)),
                 Restore::NoQueue { key, found } => return Err(QueueError::NoQueue { key, found }),
             }
         }
 
         tracing::warn!(queue, key, "a deleted native schedule has no further tick");
-        self.state.give_up(missing);
-        Ok(None)
+        Ok(Restored::Ended)
     }
 
-    fn record_restored(&mut self, missing: &Missing, now: i64, next_tick: i64) {
+    pub(super) fn record_restored(&mut self, missing: &Missing, now: i64, next_tick: i64) {
         let time = |at: i64| Timestamp::from_millisecond(at).unwrap_or_default();
         let entry = RestoredScheduleStatus {
             queue: missing.queue.clone(),

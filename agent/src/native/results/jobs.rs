@@ -1,4 +1,4 @@
-//! Reads the active and finished jobs of native schedules from one queue.
+//! Reads the active and finished jobs of native schedules from the queue of each tenant.
 //!
 //! The app may remove a job as soon as it has finished. So the results come from the queue's stream of events, and a
 //! saved cursor lets the next leader continue there.
@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::foreign_text::ForeignText;
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 
@@ -17,13 +18,14 @@ use crate::bullmq::events::{self, Event};
 use crate::bullmq::schedule::split_id;
 use crate::native::schedules::store::{JobNames, Keys};
 use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 const EVENTS_PER_READ: usize = 500;
 
 /// Maximum number of reads of a queue in one round. `BullMQ` keeps ten thousand events.
 const MAX_READS: usize = 24;
 
-/// Once a round has read this many results, the remaining queues wait for the next round.
+/// Once a round has read this many results, the remaining events wait for the next round.
 const MAX_RESULTS_PER_ROUND: usize = 20_000;
 
 /// With more queues than this, a newly found queue is read only from now on, or from the start of an open move.
@@ -86,25 +88,19 @@ fn outcome_of(event: &Event) -> Option<JobOutcome> {
     }
 }
 
-/// Reader of one queue.
-pub(super) struct JobReader<'a> {
-    connection: &'a mut Connection,
-    keys: &'a Keys,
-    queue: &'a TenantQueue<'a>,
-    cursor: &'a mut Cursor,
-    /// Names that the guard has saved on the other server of a move.
-    names: Option<&'a JobNames>,
-}
-
-impl<'a> JobReader<'a> {
-    /// Continues at the queue's cursor among `cursors`, which belong to the server of `connection`.
-    pub(super) fn new(
-        connection: &'a mut Connection,
-        context: &'a PollContext<'_>,
-        queue: &'a TenantQueue<'a>,
-        cursors: &'a mut BTreeMap<String, Cursor>,
-    ) -> Self {
-        let snapshot = context.snapshot;
+/// Returns the active jobs of each queue, and adds those that have ended since the last call to `finished`.
+///
+/// `cursors` belong to the server of `connection`. On the other server of a move, the guard has saved the `names`.
+pub(super) async fn read_all(
+    connection: &Connection,
+    context: &PollContext<'_>,
+    queues: &[TenantQueue<'_>],
+    cursors: &mut BTreeMap<String, Cursor>,
+    names: &BTreeMap<String, JobNames>,
+    finished: &mut Vec<FinishedJob>,
+) -> RedisResult<Vec<Vec<NativeJob>>> {
+    let snapshot = context.snapshot;
+    for queue in queues {
         let cursor = cursors.entry(queue.name.to_owned()).or_default();
         if snapshot.queues.len() > MAX_QUEUES_WITH_PAST_EVENTS {
             let start = queue.move_start.map_or(i64::MAX, Timestamp::as_millisecond);
@@ -112,37 +108,56 @@ impl<'a> JobReader<'a> {
                 .after
                 .get_or_insert_with(|| start.min(snapshot.now).to_string());
         }
-        Self {
-            connection,
-            keys: context.keys,
-            queue,
-            cursor,
-            names: None,
-        }
     }
+    let mut cursors: BTreeMap<_, _> = cursors
+        .iter_mut()
+        .map(|(name, cursor)| (name.as_str(), cursor))
+        .collect();
+    let queues: Vec<_> = queues
+        .iter()
+        .filter_map(|queue| Some((queue, cursors.remove(queue.name)?)))
+        .collect();
 
-    pub(super) fn with_names(self, names: Option<&'a JobNames>) -> Self {
-        Self { names, ..self }
-    }
+    let finished = &Mutex::new(finished);
+    side_by_side::all(
+        connection,
+        queues,
+        |connection, (queue, cursor)| async move {
+            let mut reader = JobReader {
+                connection,
+                keys: context.keys,
+                queue,
+                cursor,
+                names: names.get(queue.name),
+            };
+            // In this order, a job that finishes in between is not overlooked.
+            let active = reader.read_active().await?;
+            reader.read_finished(finished).await?;
+            Ok(active)
+        },
+    )
+    .await
+}
 
-    /// Adds the jobs that have ended since the last call, and returns the active ones.
-    pub(super) async fn read(
-        &mut self,
-        finished: &mut Vec<FinishedJob>,
-    ) -> RedisResult<Vec<NativeJob>> {
-        // In this order, a job that finishes in between is not overlooked.
-        let active = self.read_active().await?;
-        if finished.len() < MAX_RESULTS_PER_ROUND {
-            self.read_finished(finished).await?;
-        }
-        Ok(active)
-    }
+/// Reader of one queue.
+struct JobReader<'a> {
+    connection: Connection,
+    keys: &'a Keys,
+    queue: &'a TenantQueue<'a>,
+    cursor: &'a mut Cursor,
+    names: Option<&'a JobNames>,
+}
 
-    async fn read_finished(&mut self, finished: &mut Vec<FinishedJob>) -> RedisResult<()> {
+impl JobReader<'_> {
+    async fn read_finished(&mut self, finished: &Mutex<&mut Vec<FinishedJob>>) -> RedisResult<()> {
         let stream = self.keys.queue_key(self.queue.name, "events");
+        let mut events = events::Reader::new(stream, EVENTS_PER_READ);
         for _ in 0..MAX_READS {
+            if finished.lock().len() >= MAX_RESULTS_PER_ROUND {
+                break;
+            }
             let after = self.cursor.after.as_deref().unwrap_or("0");
-            let page = events::read(self.connection, &stream, after, EVENTS_PER_READ).await?;
+            let page = events.next(&mut self.connection, after).await?;
             for event in page.events {
                 let at = time(event.at());
                 if event.kind == "active" {
@@ -155,7 +170,7 @@ impl<'a> JobReader<'a> {
                     self.cursor.pods.insert(event.job_id, event.text);
                 } else if let Some(outcome) = outcome_of(&event) {
                     if let Some(job) = self.job(&event.job_id).await? {
-                        finished.push(FinishedJob { job, outcome, at });
+                        finished.lock().push(FinishedJob { job, outcome, at });
                     }
                     self.cursor.started.remove(&event.job_id);
                     self.cursor.pods.remove(&event.job_id);

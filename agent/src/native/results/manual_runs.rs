@@ -6,7 +6,7 @@
 //! A queue accepts each ID once, so the next leader may repeat the start. But during a move, an earlier leader may have
 //! used the queue on another server. So the leader asks those too, and the run waits while one cannot be read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
@@ -19,6 +19,7 @@ use super::other_servers::Lookup;
 use super::{PollContext, ResultWatch};
 use crate::bullmq::add_job::{Added, Job};
 use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 /// Time for which a queue remembers the ID of a manual run's job.
 const DEDUP_TTL: Duration = Duration::from_hours(24);
@@ -43,7 +44,7 @@ impl ResultWatch {
             let Some(record) = self.saved.records.get_mut(schedule) else {
                 continue;
             };
-            'runs: for (trigger, accepted_at) in triggers {
+            for (trigger, accepted_at) in triggers {
                 if !record.is_pending_trigger(trigger, *accepted_at) {
                     continue;
                 }
@@ -53,26 +54,30 @@ impl ResultWatch {
                     continue;
                 }
 
-                let mut missing = Vec::new();
-                for TenantJob { job, dedup_key } in jobs.values() {
-                    // A dead old server must not stop the runs that only this leader can know.
-                    let elsewhere = if *accepted_at > self.first_poll {
-                        Lookup::Absent
-                    } else {
-                        self.other_servers.find(dedup_key).await
-                    };
-                    match elsewhere {
-                        Lookup::Found => {}
-                        Lookup::Absent => missing.push(job),
-                        Lookup::Unknown(server) => {
-                            tracing::debug!(schedule, trigger, server, "a manual run waits");
-                            problems.push(waits_for(&server, schedule, trigger));
-                            continue 'runs;
-                        }
+                // A dead old server must not stop the runs that only this leader can know.
+                let elsewhere = if *accepted_at > self.first_poll {
+                    Lookup::Found(BTreeSet::new())
+                } else {
+                    let keys: Vec<_> = jobs.values().map(|job| job.dedup_key.as_str()).collect();
+                    self.other_servers.find(&keys).await
+                };
+                let started = match elsewhere {
+                    Lookup::Found(keys) => keys,
+                    Lookup::Unknown(server) => {
+                        tracing::debug!(schedule, trigger, server, "a manual run waits");
+                        problems.push(waits_for(&server, schedule, trigger));
+                        continue;
                     }
-                }
-                for job in missing {
-                    let added = job.add(connection, now, DEDUP_TTL).await?;
+                };
+                let missing: Vec<_> = jobs
+                    .values()
+                    .filter(|job| !started.contains(&job.dedup_key))
+                    .collect();
+                let adds =
+                    side_by_side::all(connection, missing, |mut connection, missing| async move {
+                        missing.job.add(&mut connection, now, DEDUP_TTL).await
+                    });
+                for added in adds.await? {
                     if let Added::WrongType { key, found } = added {
                         tracing::warn!(
                             schedule,

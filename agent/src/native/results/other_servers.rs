@@ -14,7 +14,7 @@ use redis::{AsyncCommands as _, RedisError, RedisResult};
 use tokio::time::Instant;
 
 use super::PollContext;
-use super::jobs::{Cursor, FinishedJob, JobReader};
+use super::jobs::{self, Cursor, FinishedJob};
 use super::saved_results::SavedResults;
 use super::schedule_state::NativeJob;
 use crate::log::OrLog as _;
@@ -24,6 +24,7 @@ use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify};
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::connect_to_read;
+use crate::redis::side_by_side;
 
 /// Interval between attempts to open a server. One that does not answer delays the guard by each attempt.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
@@ -143,11 +144,19 @@ impl OtherServer {
         let names: BTreeSet<_> = own
             .chain(self.job_names.keys().map(String::as_str))
             .collect();
-        for queue in names.into_iter().filter_map(|name| context.queue(name)) {
-            let reader = JobReader::new(&mut self.connection, context, &queue, &mut self.cursors);
-            let mut reader = reader.with_names(self.job_names.get(queue.name));
-            active.extend(reader.read(finished).await?);
-        }
+        let queues: Vec<_> = names
+            .into_iter()
+            .filter_map(|name| context.queue(name))
+            .collect();
+        let read = jobs::read_all(
+            &self.connection,
+            context,
+            &queues,
+            &mut self.cursors,
+            &self.job_names,
+            finished,
+        );
+        active.extend(read.await?.into_iter().flatten());
         Ok(())
     }
 }
@@ -168,10 +177,9 @@ struct UnreadServer {
     is_alias: bool,
 }
 
-/// Whether another server has a key.
+/// Which of some keys another server has.
 pub(super) enum Lookup {
-    Found,
-    Absent,
+    Found(BTreeSet<String>),
     /// This server cannot be read.
     Unknown(String),
 }
@@ -232,21 +240,25 @@ impl OtherServers {
         }
     }
 
-    /// Looks for a key on each of them.
-    pub(super) async fn find(&mut self, key: &str) -> Lookup {
+    /// Looks for keys on each of them.
+    pub(super) async fn find(&self, keys: &[&str]) -> Lookup {
         if let Some((name, _)) = self.unread.iter().find(|(_, server)| !server.is_alias) {
             return Lookup::Unknown(name.clone());
         }
-        for (name, server) in &mut self.open {
-            let exists: RedisResult<bool> = server.connection.exists(key).await;
-            let exists = exists.map_err(|error| classify(&error));
-            match exists.or_log("look for a key on another server of a move") {
-                Some(true) => return Lookup::Found,
-                Some(false) => {}
+        let mut found = BTreeSet::new();
+        for (name, server) in &self.open {
+            let existing =
+                side_by_side::all(&server.connection, keys, |mut connection, key| async move {
+                    let exists: bool = connection.exists(key).await?;
+                    Ok(exists.then(|| (*key).to_owned()))
+                });
+            let existing = existing.await.map_err(|error| classify(&error));
+            match existing.or_log("look for keys on another server of a move") {
+                Some(existing) => found.extend(existing.into_iter().flatten()),
                 None => return Lookup::Unknown(name.clone()),
             }
         }
-        Lookup::Absent
+        Lookup::Found(found)
     }
 
     /// Adds their finished jobs to those of the leader's server, and returns their active ones. A server whose move has

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use cabloy_crds::agent_config::Guard;
 use cabloy_crds::agent_status::RestoredScheduleStatus;
 use cabloy_crds::enums::Framework;
+use futures::TryStreamExt as _;
+use parking_lot::Mutex;
 use redis::AsyncCommands as _;
 use redis::{FromRedisValue, ParsingError, Pipeline, RedisResult, Script, Value};
 use serde::{Deserialize, Serialize};
@@ -17,12 +19,13 @@ use super::saved_hash::SavedHash;
 use super::state::{Added, GuardState, QueueSnapshot, QueueState, Snapshot};
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::schedule::{Job, JobTemplate, ScheduleJob, split_id};
-use crate::bullmq::trim::trim;
+use crate::bullmq::trim::trim_all;
 use crate::bullmq::version::{BullMqVersion, name_of};
 use crate::bullmq::{events, registry};
 use crate::log::OrLog as _;
 use crate::native::stored_json;
 use crate::redis::dial::Connection;
+use crate::redis::side_by_side;
 
 /// Maximum number of events in one read.
 const EVENTS_PER_READ: usize = 1_000;
@@ -31,7 +34,7 @@ const EVENTS_PER_READ: usize = 1_000;
 const MAX_EVENT_READS: usize = 20;
 
 /// Maximum number of queues whose schedules one reply lists.
-const QUEUES_PER_READ: usize = 100;
+const QUEUES_PER_READ: usize = 250;
 
 /// Maximum number of jobs in one reply.
 const JOBS_PER_READ: usize = 100;
@@ -343,11 +346,26 @@ impl Store {
         // Events come first. A schedule that is added after the list would otherwise count as missing.
         match since {
             Some(since) => {
-                for (name, queue) in &mut queues {
-                    queue.added = self.read_added(connection, name, since, budget).await?;
-                    let jobs = queue.added.iter().filter_map(|added| added.found.as_ref());
+                let mut cursors = std::mem::take(&mut self.event_cursors);
+                let (store, left) = (&*self, budget);
+                let mut reads =
+                    side_by_side::each(connection, &mut queues, |connection, (name, queue)| {
+                        let after = cursors.remove(name).unwrap_or_else(|| since.to_string());
+                        async move {
+                            let (added, after) =
+                                store.read_added(connection, name, after, left).await?;
+                            queue.added = added;
+                            Ok((name, &queue.added, after))
+                        }
+                    });
+                let mut advanced = BTreeMap::new();
+                while let Some((name, added, after)) = reads.try_next().await? {
+                    let jobs = added.iter().filter_map(|added| added.found.as_ref());
                     budget.add_templates(jobs.map(|job| &job.template))?;
+                    advanced.insert(name.clone(), after);
                 }
+                drop(reads);
+                self.event_cursors = advanced;
             }
             None => self.event_cursors.clear(),
         }
@@ -360,20 +378,29 @@ impl Store {
         }
 
         // The guard can restore a schedule only if it has read one of its jobs before the deletion.
-        for (name, queue) in &mut queues {
-            let ticks: BTreeSet<_> = queue
-                .schedules
-                .iter()
-                .filter(|(key, _)| {
-                    !state.has_template(name, key) || state.is_shifted(name, key, self.keys.version)
-                })
-                .map(|(_, tick)| *tick)
-                .collect();
-            if !ticks.is_empty() {
-                queue.found = self.next_jobs(connection, name, &ticks, budget).await?;
-                budget.add_templates(queue.found.iter().map(|job| &job.template))?;
-            }
-        }
+        let (store, budget) = (&*self, &Mutex::new(budget));
+        side_by_side::all(
+            connection,
+            &mut queues,
+            |mut connection, (name, queue)| async move {
+                let ticks: BTreeSet<_> = queue
+                    .schedules
+                    .iter()
+                    .filter(|(key, _)| {
+                        !state.has_template(name, key)
+                            || state.is_shifted(name, key, store.keys.version)
+                    })
+                    .map(|(_, tick)| *tick)
+                    .collect();
+                if !ticks.is_empty() {
+                    queue.found = store
+                        .next_jobs(&mut connection, name, &ticks, budget)
+                        .await?;
+                }
+                Ok(())
+            },
+        )
+        .await?;
         Ok(queues)
     }
 
@@ -404,22 +431,19 @@ impl Store {
         Ok(all)
     }
 
-    /// Returns the jobs of schedules that were added to a queue since the last read.
+    /// Returns the jobs of schedules that were added to a queue after a position of its events, and the new position.
+    /// Most of them are dropped, so `budget` only stops the read early.
     async fn read_added(
-        &mut self,
-        connection: &mut Connection,
+        &self,
+        mut connection: Connection,
         queue: &str,
-        since: i64,
+        mut after: String,
         budget: Budget,
-    ) -> RedisResult<Vec<Added>> {
-        let stream = self.keys.queue_key(queue, "events");
+    ) -> RedisResult<(Vec<Added>, String)> {
+        let mut events = events::Reader::new(self.keys.queue_key(queue, "events"), EVENTS_PER_READ);
         let mut added = Vec::new();
         for _ in 0..MAX_EVENT_READS {
-            let after = self
-                .event_cursors
-                .entry(queue.to_owned())
-                .or_insert_with(|| since.to_string());
-            let page = events::read(connection, &stream, after, EVENTS_PER_READ).await?;
+            let page = events.next(&mut connection, &after).await?;
             for event in page.events {
                 if event.kind == "added" && split_id(&event.job_id).is_some() {
                     added.push(Added {
@@ -428,7 +452,7 @@ impl Store {
                         found: None,
                     });
                 }
-                *after = event.position;
+                after = event.position;
             }
             if !page.has_more {
                 break;
@@ -436,11 +460,13 @@ impl Store {
         }
 
         let ids: Vec<_> = added.iter().map(|added| added.id.clone()).collect();
-        let jobs = self.read_jobs(connection, queue, &ids, budget).await?;
+        let jobs = self
+            .read_jobs(&mut connection, queue, &ids, &Mutex::new(budget))
+            .await?;
         for (added, job) in added.iter_mut().zip(jobs) {
             added.found = job;
         }
-        Ok(first_and_last(added))
+        Ok((first_and_last(added), after))
     }
 
     /// Returns the jobs of schedules that wait for these ticks. The queue may also have many other delayed jobs.
@@ -449,7 +475,7 @@ impl Store {
         connection: &mut Connection,
         queue: &str,
         ticks: &BTreeSet<i64>,
-        budget: Budget,
+        budget: &Mutex<Budget>,
     ) -> RedisResult<Vec<ScheduleJob>> {
         let delayed = self.keys.queue_key(queue, "delayed");
         let mut ids = Vec::new();
@@ -462,7 +488,7 @@ impl Store {
                 page.into_iter()
                     .filter(|id| split_id(id).is_some_and(|(_, tick)| ticks.contains(&tick))),
             );
-            if is_last || ids.len() > budget.too_many_schedules() {
+            if is_last || ids.len() > budget.lock().too_many_schedules() {
                 break;
             }
         }
@@ -470,14 +496,13 @@ impl Store {
         Ok(jobs.into_iter().flatten().collect())
     }
 
-    /// Returns the job of each ID, or `None` if it is gone or belongs to no schedule. `budget` is a copy that stops the
-    /// read early. The caller adds the jobs that it keeps to its own.
+    /// Returns the job of each ID, or `None` if it is gone or belongs to no schedule.
     async fn read_jobs(
         &self,
         connection: &mut Connection,
         queue: &str,
         ids: &[String],
-        mut budget: Budget,
+        budget: &Mutex<Budget>,
     ) -> RedisResult<Vec<Option<ScheduleJob>>> {
         let mut jobs = Vec::with_capacity(ids.len());
         for ids in ids.chunks(JOBS_PER_READ) {
@@ -491,7 +516,9 @@ impl Store {
             for ([name, data, options, key], id) in fields.into_iter().zip(ids) {
                 let job =
                     ScheduleJob::new(self.keys.version, id, name, data, options.as_deref(), key);
-                budget.add_templates(job.iter().map(|job| &job.template))?;
+                budget
+                    .lock()
+                    .add_templates(job.iter().map(|job| &job.template))?;
                 jobs.push(job);
             }
         }
@@ -549,13 +576,12 @@ impl Store {
         state: &str,
         keep: u32,
     ) -> RedisResult<u64> {
-        let mut removed = 0;
-        for queue in self.queues.names() {
-            if queue.ends_with(&self.keys.queue) {
-                removed += trim(connection, &self.keys.queue_key(queue, ""), state, keep).await?;
-            }
-        }
-        Ok(removed)
+        let names = self.queues.names().iter();
+        let sets = names
+            .filter(|queue| queue.ends_with(&self.keys.queue))
+            .map(|queue| (self.keys.queue_key(queue, ""), state, keep))
+            .collect();
+        trim_all(connection, sets).await
     }
 
     /// Returns the revisions whose preload protects the schedules.
