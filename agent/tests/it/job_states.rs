@@ -198,6 +198,9 @@ async fn a_job_that_ends_its_process_is_named_cancelled_and_retried_after_the_fi
 
         world.is_fixed = true;
         world.stop_worker();
+        // BullMQ 5.49.2 to 5.53.1 leave this mark of the cancellation in the failed job.
+        let key = format!("{ROOT}poison");
+        let () = world.server.run(&["HSET", &key, "defa", "stalled"]);
         let retry = json!({"jobs": {"queue": "images", "id": "poison"}});
         assert_eq!(world.request("retries", retry).await, 1, "{library}");
         assert_eq!(
@@ -207,6 +210,44 @@ async fn a_job_that_ends_its_process_is_named_cancelled_and_retried_after_the_fi
         );
         world
             .until_job("poison", |job| job.state == JobState::Completed)
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retried_job_keeps_its_priority() {
+    require!(npm::available());
+    for library in LIBRARIES {
+        let job = |id, priority| json!([{"error": "no"}, {"jobId": id, "priority": priority}]);
+        let mut world = World::start(library, &json!([job("retried", 5)]));
+        world.until_job("retried", Job::has_ended).await;
+        // The worker is busy, so the further jobs wait.
+        let hung = json!([{"hangs": true}, {"jobId": "hung", "priority": 1}]);
+        let ids = ["urgent", "same", "retried", "low"];
+        world.restart(&json!([
+            hung,
+            job("low", 9),
+            job("same", 5),
+            job("urgent", 2)
+        ]));
+        world
+            .until_job("hung", |job| job.state == JobState::Active)
+            .await;
+
+        let retry = json!({"jobs": {"queue": "images", "id": "retried"}});
+        assert_eq!(world.request("retries", retry).await, 1, "{library}");
+        let jobs = world.jobs("").await.unwrap();
+        let waiting: Vec<_> = jobs
+            .iter()
+            .filter(|job| job.state == JobState::Waiting)
+            .map(|job| job.id.as_str())
+            .collect();
+        assert_eq!(waiting, ids, "{library}");
+
+        world.is_fixed = true;
+        world.restart(&json!([]));
+        world
+            .until_job("retried", |job| job.state == JobState::Completed)
             .await;
     }
 }

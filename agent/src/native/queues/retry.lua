@@ -10,17 +10,50 @@ local list = is_paused and has_paused_list(meta, root .. 'paused') and root .. '
 -- Bull has no events, and counts.lua knows its queues by that.
 local has_events = redis.call('EXISTS', root .. 'events') == 1
 
+--- Adds a job to the list in the order of priorities, as Bull and BullMQ up to 3 do.
+---@param id string
+---@param priority number
+local function insert_by_priority(id, priority)
+  redis.call('ZADD', root .. 'priority', priority, id)
+  local ahead = redis.call('ZCOUNT', root .. 'priority', 0, priority) - 1
+  local last_ahead = redis.call('LINDEX', list, redis.call('LLEN', list) - ahead)
+  if last_ahead then
+    redis.call('LINSERT', list, 'BEFORE', last_ahead, id)
+  else
+    redis.call('RPUSH', list, id)
+  end
+end
+
+--- Puts a job behind the waiting ones of its priority.
+---@param id string
+local function enqueue(id)
+  -- Only BullMQ 5 and later count the starts in `ats`. BullMQ 3 and 4 differ only in their keys.
+  local fields = redis.call('HMGET', root .. id, 'priority', 'ats')
+  local priority = tonumber(fields[1]) or 0
+  if priority == 0 then
+    redis.call('LPUSH', list, id)
+  elseif fields[2] or redis.call('EXISTS', root .. 'prioritized') == 1 then
+    local number = redis.call('INCR', root .. 'pc')
+    redis.call('ZADD', root .. 'prioritized', priority * 0x100000000 + number % 0x100000000, id)
+  elseif has_marker ~= '1' or not has_events or redis.call('EXISTS', root .. 'priority') == 1 then
+    insert_by_priority(id, priority)
+  else
+    redis.call('LPUSH', list, id)
+  end
+end
+
 ---@param id string
 local function retry(id)
   local job = root .. id
   -- Redis does not roll back, so a missing permission must show before the job is in two places.
   redis.call('ZREM', failed, '')
   if has_events then redis.call('XADD', root .. 'events', '*', 'event', 'waiting', 'jobId', id, 'prev', 'failed') end
-  redis.call('LPUSH', list, id)
+  enqueue(id)
   redis.call('ZREM', failed, id)
   -- It would fail at its next stall anyway. Its former stalls must cause no new warning.
   if redis.call('HGET', job, 'failedReason') == 'job stalled more than allowable limit' then raise_stalls(job) end
-  redis.call('HDEL', job, 'finishedOn', 'processedOn', 'failedReason')
+  -- Some versions of BullMQ 5 keep the field `defa` of cancel.lua, and would fail the job again without a start.
+  redis.call('HDEL', job, 'finishedOn', 'processedOn', 'failedReason', 'defa')
   local parent = redis.call('HGET', job, 'parentKey')
   if parent and redis.call('ZREM', parent .. ':unsuccessful', job) + redis.call('HDEL', parent .. ':failed', job) > 0
   then
