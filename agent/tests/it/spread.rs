@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::release::Release;
 use cabloy_testkit::{require, wait};
 use serde_json::{Value, json};
@@ -218,6 +219,33 @@ async fn runs_wait_for_a_pod_of_their_workload_and_for_room_in_it() {
         .calls_until("two full pods", |calls| calls.len() >= 6)
         .await;
     assert_eq!(by_agent(&calls), [("one", 3), ("two", 3)]);
+}
+
+/// Such a server refuses `SUBSCRIBE`.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_full_server_is_named_in_place_of_the_worker_and_runs_resume_when_it_has_room() {
+    let program = require!(Version::V8.program());
+    let stage = Stage::with(vec![Redis::builder().binary(program).start()]);
+    let mut purge = any_pod("purge", 1_000);
+    purge["workloads"] = json!(["worker"]);
+    stage.files.edit(|file| file["schedules"] = json!([purge]));
+    let set_memory = |bytes| stage.redis[0].run::<()>(&["CONFIG", "SET", "maxmemory", bytes]);
+    set_memory("1");
+    let _worker = stage.agent("one").workload("worker").elect(false).start();
+    let web = stage.agent("web").workload("web").start();
+    let cause = format!("Redis at {}/0 is out of memory", stage.redis[0].addr());
+    web.until("the cause", |status| {
+        status
+            .schedules
+            .iter()
+            .filter_map(|schedule| schedule.retry.as_ref())
+            .any(|retry| retry.contains(&cause))
+    })
+    .await;
+
+    set_memory("0");
+    stage.calls_until("a run", |calls| !calls.is_empty()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -43,6 +43,12 @@ impl Core {
         counts
     }
 
+    /// Records the address of a master that is out of memory, while no other one works. Newer versions of Redis then
+    /// refuse `SUBSCRIBE`, so the leader finds no runner, however healthy that is.
+    pub fn set_full_master(&mut self, address: Option<String>) {
+        self.runner_pool.full_master = address;
+    }
+
     pub(super) fn on_message(&mut self, message: Message, now: Timestamp) {
         match message {
             Message::Available(answer) => self.runner_pool.add(answer, now),
@@ -193,7 +199,12 @@ impl Core {
 
     fn describe_no_pod(&self, schedule: &Schedule) -> String {
         let advice = "scale it above 0";
-        if self.missing_routes.of(&schedule.name).is_some() {
+        if let Some(address) = &self.runner_pool.full_master {
+            format!(
+                "Redis at {address} is out of memory, so the leader may not reach other pods: \
+                 raise maxmemory, or free some memory"
+            )
+        } else if self.missing_routes.of(&schedule.name).is_some() {
             let others = self.workloads_to_ask(schedule).join(", ");
             format!("the ready pods lack the route, and no pod of {others} is ready: {advice}")
         } else if schedule

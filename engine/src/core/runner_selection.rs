@@ -88,6 +88,8 @@ pub(super) struct RunnerPool {
     chosen: HashMap<String, u64>,
     choices: u64,
     pub(super) is_leader_failing: bool,
+    /// Address of a master that is out of memory, while no other one works.
+    pub(super) full_master: Option<String>,
 }
 
 /// Returns the time between two times, even if a clock was set back.

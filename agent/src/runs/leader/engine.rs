@@ -14,6 +14,7 @@ use cabloy_engine::core::{Action, Config, Core, Event, OpId, StepContext};
 use cabloy_engine::runs::elapsed;
 use cabloy_engine::safeguards::Rules;
 use cabloy_engine::startup::Capabilities;
+use cabloy_redlock::ErrorKind;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -162,7 +163,11 @@ impl Engine {
                     engine.loaded = loaded;
                     Event::Files(Arc::clone(&engine.loaded.file))
                 }
-                () = tokio::time::sleep(pause) => Event::Wake,
+                () = tokio::time::sleep(pause) => {
+                    let full_master = engine.full_master();
+                    engine.core.lock().set_full_master(full_master);
+                    Event::Wake
+                }
             };
             // Many calls often end together.
             engine.step([event].into_iter().chain(finished_calls(&mut ends)));
@@ -176,6 +181,18 @@ impl Engine {
                 .chain(finished_calls(&mut ends)),
         );
         engine.stop().await;
+    }
+
+    /// Returns the address of a master that is out of memory, unless another one can carry the messages of runners.
+    fn full_master(&self) -> Option<String> {
+        let masters = self.runs.pod.elector.borrow().as_ref()?.status().nodes;
+        let mut full = None;
+        for master in masters {
+            if master.error?.kind == ErrorKind::OutOfMemory {
+                full.get_or_insert(master.address);
+            }
+        }
+        full
     }
 
     /// Returns the event for a message of a runner. Only the leader can move above a token that an app has seen.

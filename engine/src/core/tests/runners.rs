@@ -193,3 +193,14 @@ fn a_run_without_a_ready_pod_names_the_workload_and_is_tried_again_after_five_se
     let started = [(); 5].map(|()| starts(&term.with_runners(&[("w", "h")])).len());
     assert_eq!(started, [0, 0, 0, 0, 1]);
 }
+
+#[test]
+fn a_run_that_finds_no_pod_over_a_full_master_names_that_master() {
+    let mut term = spread(&["a"], &["worker"], 1);
+    term.core.set_full_master(Some("redis:6379".into()));
+    term.pass(HOUR);
+    term.pass(HOUR + 1_000);
+    let cause = "Redis at redis:6379 is out of memory, so the leader may not reach other pods: \
+                 raise maxmemory, or free some memory";
+    assert_eq!(term.status().delayed.unwrap().cause, cause);
+}
