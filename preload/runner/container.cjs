@@ -150,8 +150,8 @@ function mainAncestor(pid, all, isInContainer) {
 function mainAncestorOfSelf() {
   /** @type {(pid: number | string) => string} */
   const mounts = pid => orEmpty(() => fs.readlinkSync(`/proc/${pid}/ns/mnt`));
-  // Process 1 may run as another user, and then hides its mounts. That of a pod is called `pause`.
-  const isShared = readProc('1/comm') === 'pause\n';
+  // Process 1 may run as another user, and then hides its mounts. That of a pod is `pause`, or `pod` on OpenShift.
+  const isShared = ['pause\n', 'pod\n'].includes(readProc('1/comm'));
   return mainAncestor(process.pid, processes(), pid => (pid === 1 ? !isShared : mounts(pid) === mounts('self')));
 }
 
