@@ -24,8 +24,8 @@ unit: ## Runs unit tests and short simulations. Needs no root, no network and no
 	$(unit-tests)
 
 # The unit tests of the product, the main job from end to end, and each other feature that needs no Kubernetes node. A
-# test that cannot run fails.
-test: build-test ## Runs the quick tests, with real Redis and a real API server. Needs neither root nor Go.
+# test that cannot run fails, unless it needs Linux.
+test: build-test ## Runs the quick tests, with real Redis and a real API server. Needs no root.
 	@$(each-of) test-node test-unit test-integration
 test-unit:
 	CI=true $(unit-tests) $(WITHOUT_TOOLS)
@@ -78,7 +78,7 @@ PROMETHEUS_TESTS = tests/monitoring/alerts.test.mjs tests/monitoring/prometheus.
 e2e-monitoring: ## Tests the alerts and the Grafana dashboard with Prometheus.
 	@$(call each-part-of,e2e-alerts e2e-prometheus)
 e2e-alerts e2e-prometheus: e2e-%: tests/monitoring/node_modules/.package-lock.json
-	tests/repeat-after-clock-step.sh node --test --test-reporter=spec tests/monitoring/$*.test.mjs
+	tests/repeat-after-clock-step.sh node --test --test-reporter=spec --test-timeout=1800000 tests/monitoring/$*.test.mjs
 e2e-prometheus: build
 # A lane is a cluster, and needs two cores. On fewer, it only takes the time that the simulations would use.
 LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
@@ -88,7 +88,7 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files oldest-kubernetes ipv6 old-redis others election engine \
 	any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
-	operations-nodes file-version newest-cabloy4 newest-vona each-world each-operation model
+	operations-nodes file-version private-names newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
 	e2e-core e2e-apps e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
@@ -108,7 +108,10 @@ nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nig
 # that has no part of its own, so that none is forgotten.
 nightly-others: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms)::/)'
+		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms|apps::private_names)::/)'
+# Boots each real app once for each private name that the preload uses. NAMES=appStarted,_getQueue selects some.
+nightly-private-names: build
+	$(ignored) --profile nightly apps::private_names::
 # Real apps on the oldest versions that BullMQ supports: results, requests, a rollout and a move. The caches of a
 # whole Vona app need Redis 6.2.
 ON_OLD_REDIS = test(/the_work_of_an_app.*cabloy4|no_schedule_is_lost_in_rolling_updates::vona|waiting_jobs_of_each_state/)
@@ -168,9 +171,7 @@ endef
 
 # What `make test` needs.
 build-test:
-	@for tool in cargo node npm; do \
-		command -v $$tool > /dev/null || { echo "$$tool is missing: install Rust 1.100 and Node.js 26, or later ones"; exit 1; }; \
-	done
+	@tests/check-tools.sh
 	$(call build-suite,test,$(WITHOUT_TOOLS))
 
 build: setup ## Builds and downloads what all tests need: programs, Kubernetes, npm packages, images.
@@ -283,8 +284,8 @@ bench: setup ## Compares speed and memory of agent and operator with their alter
 	$(if $(filter cabloy-bench-elector,$(MEASURED)),cargo build --release --locked -p cabloy-bench-elector)
 	@RUST_BACKTRACE=0 KUBEBUILDER_ASSETS=$${KUBEBUILDER_ASSETS:-target/bench-assets} target/optimized/cabloy-bench $(WHAT) $(BENCH)
 
-# The cluster is that of KUBECONFIG or CABLOY_NODE, one of kind, or else a node on this machine.
-# KEEP=1 leaves it running.
+# The cluster is that of CABLOY_NODE, one of kind, or else a node on this machine. USE_KUBECONFIG=1 takes the current
+# cluster of kubectl instead. KEEP=1 leaves it running.
 demo: ## Shows the whole product on a real cluster.
 	@examples/demo/run.sh
 

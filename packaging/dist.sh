@@ -36,6 +36,7 @@ check_tools() {
                 has cargo && continue
             fi
             has_docker || fail "the part $part needs Docker: install and start it"
+            docker buildx version >/dev/null 2>&1 || fail "the part $part needs Docker's plugin Buildx: install it"
             ;;
         cli)
             need node Node.js

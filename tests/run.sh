@@ -34,7 +34,8 @@ CABLOY_TEST_RUN=$run CABLOY_NOT_RUN=$run/not-run cargo nextest run --locked "$@"
 if [ -s "$run/not-run" ]; then
     echo "$(sort -u "$run/not-run" | wc -l) tests did not run:"
     sort -u "$run/not-run"
-    if [ "${CI:-}" = true ] && [ "$status" = 0 ]; then
+    # A missing program can be installed, but another system cannot.
+    if [ "${CI:-}" = true ] && [ "$status" = 0 ] && grep -qv ': it needs Linux$' "$run/not-run"; then
         status=1
     fi
 else

@@ -19,3 +19,21 @@ jobs:
     uses: ./.github/workflows/make.yml
     with:
       target: ${{ matrix.target }}
+
+  # The README's commands on a laptop.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0, persist-credentials: false}
+      - uses: actions/setup-node@v5
+        with: {node-version: 26}
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.27", cache-dependency-path: tests/kube/go.sum}
+      - run: brew install micromamba
+      - run: rustup toolchain install
+      - uses: Swatinem/rust-cache@v2
+        with:
+          save-if: ${{ github.ref == 'refs/heads/main' }}
+      - run: make test

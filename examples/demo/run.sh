@@ -1,7 +1,7 @@
 #!/bin/sh
 # Shows the whole product on a real cluster. `make demo` calls it. The cluster is
 #
-# - that of KUBECONFIG. REGISTRY=registry.example.com/team says where it finds the images.
+# - the current one of kubectl, only with USE_KUBECONFIG=1. REGISTRY=registry.example.com/team says where it finds the images.
 # - or a new one of kind, if kind and Docker are installed,
 # - or a node of the tests: that of CABLOY_NODE, or a new one. The first run downloads or compiles Kubernetes.
 #
@@ -67,11 +67,13 @@ command -v npm >/dev/null || { echo "npm is missing: install Node.js 26 or later
 run npm ci --prefix examples/demo/switchover --ignore-scripts --no-audit --no-fund
 run npm run --prefix examples/demo/switchover --silent bundle
 
-if [ -n "${KUBECONFIG:-}" ]; then
+# A shell often exports KUBECONFIG for a cluster that matters, so that alone is no request.
+if [ "${USE_KUBECONFIG:-}" = 1 ]; then
     registry=${REGISTRY:-$registry}
-    use_kubeconfig "$KUBECONFIG"
+    use_kubeconfig "${KUBECONFIG:-$HOME/.kube/config}"
     clean_up() { remove_app; }
 elif [ -z "${CABLOY_NODE:-}" ] && kind version >/dev/null 2>&1 && docker info >/dev/null 2>&1; then
+    docker buildx version >/dev/null 2>&1 || { echo "Docker lacks Buildx: install that plugin" >&2; exit 1; }
     for program in operator agent; do
         run docker build --target "$program" --tag "$registry/cabloy-$program:$version" .
     done
@@ -80,7 +82,7 @@ elif [ -z "${CABLOY_NODE:-}" ] && kind version >/dev/null 2>&1 && docker info >/
     run kind load docker-image --name "$namespace" "$registry/cabloy-operator:$version" "$registry/cabloy-agent:$version"
     clean_up() { run kind delete cluster --name "$namespace"; }
 elif [ "$(uname -s)" != Linux ]; then
-    echo "The demo needs a cluster: install kind, kubectl and Helm and start Docker, or set KUBECONFIG" >&2
+    echo "The demo needs a cluster: install kind, kubectl and Helm and start Docker, or set USE_KUBECONFIG=1" >&2
     exit 1
 else
     make --no-print-directory setup

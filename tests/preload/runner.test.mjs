@@ -94,7 +94,7 @@ const holding = mib => [process.execPath, '-e', `
   fs.writeFileSync(process.env.CABLOY_IDEMPOTENCY_KEY, '');
   setInterval(() => fs.existsSync('go') && process.exit(kept[0] - 1), 20)`];
 
-describe('the runner', { concurrency: true }, () => {
+describe('the runner', { concurrency: true, skip: process.platform !== 'linux' && 'pods run on Linux' }, () => {
   test('gives a command the variables of the app and of its run, and its arguments without a shell', async context => {
     const script = 'console.log(process.argv[1], ...["SECRET", "CABLOY_TICK", "CABLOY_FENCING_TOKEN"].map(name => process.env[name]))';
     const pod = await start(context, { report: [process.execPath, '-e', script, '$HOME; *'] });

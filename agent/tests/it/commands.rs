@@ -11,7 +11,7 @@ use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Pod;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;
-use cabloy_testkit::{release::Release, require};
+use cabloy_testkit::{release::Release, require, skip};
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 
@@ -63,6 +63,7 @@ fn start_runner_of(source: &Path, stage: &Stage, pod: &str) -> Process {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_migration_runs_once_before_any_app_listens_also_across_a_crash_of_its_agent() {
+    require!(skip::linux());
     let stage = Stage::new(1);
     stage.files.edit(|file| {
         file["schedules"] = json!([]);
@@ -115,6 +116,7 @@ async fn a_migration_runs_once_before_any_app_listens_also_across_a_crash_of_its
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
+    require!(skip::linux());
     let stage = Stage::new(1);
     stage.files.edit(|file| {
         file["schedules"] = json!([with_command(schedule("report", 1_000), false)]);
@@ -150,6 +152,7 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_migration_that_times_out_starts_again_only_at_a_request() {
+    require!(skip::linux());
     let stage = Stage::new(1);
     stage.files.edit(|file| {
         let mut task = with_command(startup("migrate"), true);

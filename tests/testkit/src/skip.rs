@@ -28,6 +28,18 @@ impl Display for Unavailable {
 
 impl std::error::Error for Unavailable {}
 
+/// Checks whether this machine runs Linux, as pods do.
+///
+/// # Errors
+/// It has another system. `tests/run.sh` knows the reason, and lets the run pass also with `CI=true`.
+pub fn linux() -> Result<(), Unavailable> {
+    if cfg!(target_os = "linux") {
+        Ok(())
+    } else {
+        Err(Unavailable::new("it needs Linux"))
+    }
+}
+
 /// Reports that a test did not run. It writes to stderr, and to the file in `CABLOY_NOT_RUN`, where `make test` counts
 /// the lines.
 ///

@@ -110,6 +110,48 @@ fn the_demo_shows_the_log_of_the_app_on_macos() {
 
 #[test]
 #[ignore = "e2e"]
+fn the_demo_uses_an_exported_kubeconfig_only_on_request() {
+    for (request, uses_it) in [("", false), ("USE_KUBECONFIG=1", true)] {
+        // The demo ends where it finds the CRD.
+        let output = shell(&format!(
+            r#"{MAC}
+            fake kind; fake docker; fake kubectl 'echo "kubectl with $KUBECONFIG" >&2'
+            ! mac KUBECONFIG=production {request} examples/demo/run.sh"#
+        ));
+        assert!(output.contains("has the operator already"), "{output}");
+        assert_eq!(output.contains("with production"), uses_it, "{output}");
+        assert_eq!(output.contains("kind create cluster"), !uses_it, "{output}");
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn the_demo_and_dist_name_buildx_before_they_build() {
+    for script in ["examples/demo/run.sh", "packaging/dist.sh images"] {
+        let output = shell(&format!(
+            "{MAC} fake kind; fake docker '[ $1 != buildx ]'; ! mac {script}"
+        ));
+        assert!(output.contains("Buildx"), "{output}");
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn make_test_names_all_missing_tools_and_passes_when_they_are_installed() {
+    let output = shell(&format!(
+        r#"{MAC} fake cargo; fake cc; fake git; fake perl
+        if mac "$checkout/tests/check-tools.sh"; then exit 1; fi
+        fake go; fake micromamba; mac "$checkout/tests/check-tools.sh""#
+    ));
+    let missing: Vec<_> = output
+        .lines()
+        .filter_map(|line| line.split(' ').next())
+        .collect();
+    assert_eq!(missing, ["micromamba", "go"], "{output}");
+}
+
+#[test]
+#[ignore = "e2e"]
 fn dist_names_a_missing_tool_before_it_builds() {
     let output = shell(&format!(
         "{MAC} fake docker 'echo docker $*'; ! mac packaging/dist.sh images cli chart packages"

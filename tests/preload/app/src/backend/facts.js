@@ -16,7 +16,7 @@ module.exports = (kind, config) => {
     mysql: config.mysql,
     list: config.list,
     env: process.env.EGG_APP_CONFIG,
-    environ: fs.readFileSync('/proc/self/environ', 'utf8').split('\0'),
+    environ: process.platform === 'linux' ? fs.readFileSync('/proc/self/environ', 'utf8').split('\0') : [],
     inherited: execFileSync('/usr/bin/env', { encoding: 'utf8' }).split('\n'),
   };
   fs.writeSync(1, `FACTS ${JSON.stringify(facts, show)}\n`);
