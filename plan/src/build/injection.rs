@@ -109,6 +109,7 @@ fn injection(
         settings,
         container: container_name,
         runs_as_root: manifest.run_as_user() == Some(0),
+        seccomp_profile: container.pointer("/securityContext/seccompProfile"),
         pre_stop,
         commands,
         secrets_changed_at: secrets_changed_at(

@@ -73,8 +73,11 @@ impl Target<'_> {
             "capabilities": { "drop": ["ALL"] },
             "readOnlyRootFilesystem": true,
             "runAsNonRoot": true,
-            "seccompProfile": { "type": "RuntimeDefault" },
         });
+        // A policy must admit each container. OpenShift's `anyuid` allows no profile, and `restricted` requires one.
+        if let Some(profile) = self.seccomp_profile {
+            security["seccompProfile"] = profile.clone();
+        }
         if self.runs_as_root {
             security["runAsUser"] = json!(AGENT_USER);
         }

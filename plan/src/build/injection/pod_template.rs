@@ -37,6 +37,8 @@ pub(super) struct Target<'a> {
     /// Name of the app's container.
     pub container: &'a str,
     pub runs_as_root: bool,
+    /// The `seccompProfile` of the app's container. Without one, the agent inherits that of the pod, as the app does.
+    pub seccomp_profile: Option<&'a Value>,
     /// Seconds for which the app continues to serve before SIGTERM. `None` if the operator adds no `preStop` hook.
     pub pre_stop: Option<i64>,
     /// `None` if the resource has no command.
@@ -89,7 +91,11 @@ impl Target<'_> {
                 ])
             })
             .collect();
-        digest(&json!([with_flags(self.container), waiting]))
+        let mut inputs = vec![json!(with_flags(self.container)), json!(waiting)];
+        if self.validated.agent.is_some() {
+            inputs.extend(self.seccomp_profile.cloned());
+        }
+        digest(&Value::Array(inputs))
     }
 
     /// Returns the annotations of the boot `ConfigMap`, which show whether the user has changed a setting.

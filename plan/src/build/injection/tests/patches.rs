@@ -129,6 +129,45 @@ fn only_a_revert_brings_back_the_fields_of_the_working_pods() {
 }
 
 #[test]
+fn the_agent_has_a_seccomp_profile_only_while_the_container_of_the_app_has_it() {
+    let mut world = World::with_app(&json!({}));
+    let local = json!({"type": "Localhost", "localhostProfile": "shop.json"});
+    for profile in [
+        None,
+        Some(json!({"type": "RuntimeDefault"})),
+        Some(local),
+        None,
+    ] {
+        let security = profile
+            .as_ref()
+            .map_or(json!({}), |profile| json!({ "seccompProfile": profile }));
+        world.live.0["spec"]["template"]["spec"]["containers"][0]["securityContext"] = security;
+        world.reconcile(&sound(&json!({})));
+        let of_agent = world.agent()["securityContext"].get("seccompProfile");
+        assert_eq!(of_agent, profile.as_ref());
+    }
+}
+
+/// That version gave each agent a profile, and stored no digest of the containers.
+#[test]
+fn an_agent_of_0_6_0_keeps_its_seccomp_profile_so_that_no_pod_restarts() {
+    let security = json!({"seccompProfile": {"type": "RuntimeDefault"}});
+    for of_app in [json!({}), security.clone()] {
+        let mut world = World::with_app(&json!({ "securityContext": security }));
+        world.reconcile(&sound(&json!({})));
+        world.live.0["spec"]["template"]["spec"]["containers"][0]["securityContext"] = of_app;
+        for map in world.observed.config_maps.values_mut() {
+            map.annotations_mut()
+                .remove(cabloy_crds::object_names::CONTAINER_INPUTS);
+        }
+
+        let before = world.template().clone();
+        world.reconcile(&sound(&json!({})));
+        assert_eq!(world.template(), &before);
+    }
+}
+
+#[test]
 fn the_agent_gets_a_user_of_its_own_only_in_a_pod_that_runs_as_root() {
     for (of_pod, of_agent) in [(Some(0), Some(65_532)), (Some(1_000), None), (None, None)] {
         let mut world = World::with_app(&json!({}));
