@@ -5,6 +5,7 @@
 const fs = require('fs');
 const net = require('net');
 const path = require('path');
+const { giveUp, reportMissing } = require('./hooks.cjs');
 
 const SOCKET = path.join(process.env.CABLOY_STATE_DIR || '/etc/cabloy/state', 'app.sock');
 
@@ -93,4 +94,17 @@ class AgentLink {
   }
 }
 
-module.exports = { AgentLink, NODE_OPTIONS };
+/** @type {AgentLink | undefined} */
+let linkOfUnwatched;
+
+/**
+ * Tells the agent of an app whose start the preload has missed, so that the status warns.
+ * @param {import('./hooks.cjs').Part[]} parts
+ * @param {string} cause
+ */
+function reportUnwatched(parts, cause) {
+  giveUp(parts, cause);
+  linkOfUnwatched = linkOfUnwatched || new AgentLink(() => ({ started: true, ...reportMissing() }));
+}
+
+module.exports = { AgentLink, NODE_OPTIONS, reportUnwatched };

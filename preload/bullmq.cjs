@@ -1,7 +1,7 @@
 // Steps on the queues of BullMQ for which its versions have no common method.
 'use strict';
 
-const { log } = require('./hooks.cjs');
+const { giveUp, log } = require('./hooks.cjs');
 
 /**
  * Puts the first of these jobs that can run at the front of its queue, if that is empty or begins with the job ARGV[3].
@@ -163,9 +163,12 @@ async function keepDueTick(queue, key) {
  * @returns {Promise<unknown>} The error, if BullMQ cannot calculate a tick from these options.
  */
 async function findTickError(scheduler, repeat) {
-  const calculate = scheduler.repeatStrategy.bind(scheduler);
+  if (!scheduler || !scheduler.repeatStrategy) {
+    giveUp(['lost schedules'], 'repeatStrategy is missing');
+    return undefined;
+  }
   try {
-    await calculate(Date.now(), repeat);
+    await scheduler.repeatStrategy(Date.now(), repeat);
     return undefined;
   } catch (error) {
     return error;

@@ -102,7 +102,7 @@ function hookEggCore(readBoot4, drain) {
         load.apply(this, arguments);
         const boot = orExit(readBoot4);
         if (boot) require('./cabloy4.cjs').hookStartups(loader.app, boot);
-        if (boot && drain) attempt('startups', () => require('./cabloy4.cjs').watch(loader.app, drain));
+        if (boot && drain) attempt('startups', () => require('./cabloy4.cjs').watch(loader.app, drain, String(load)));
       };
     } else if (/egg-cluster[\\/]lib[\\/]master\.js$/.test(filename)) {
       // Kubelet limits the shutdown. A worker without work closes within egg's own time.
@@ -179,7 +179,11 @@ function install(boot, app) {
   if (worker) {
     const { Drain, hookQueues, workerName } = require('./drain.cjs');
     drain = new Drain(workerName());
-    onWorkerClass('jobs at shutdown', methods => hookQueues(methods, drain));
+    onWorkerClass('jobs at shutdown', methods => {
+      hookQueues(methods, drain);
+      // A module can create a worker while egg loads it. The startups follow in the same turn of the event loop.
+      setImmediate(() => drain.startups || require('./cabloy4.cjs').reportUnknownLoader());
+    });
   }
   hookEggCore(readCabloy4, drain);
 }

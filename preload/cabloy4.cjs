@@ -2,9 +2,11 @@
 'use strict';
 
 const crypto = require('crypto');
+const { reportUnwatched } = require('./agent.cjs');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
 const { runUnlessSucceeded } = require('./debounce.cjs');
-const { attempt, expectMethods, onWorkerClass, patch } = require('./hooks.cjs');
+const { attempt, missing, onWorkerClass, patch } = require('./hooks.cjs');
+const { CABLOY4, checkNames } = require('./private-names.cjs');
 const { recordLock, track } = require('./running-startups.cjs');
 const { Startups } = require('./startups.cjs');
 const { hookTicks } = require('./workers.cjs');
@@ -109,10 +111,11 @@ async function hasBothVersions(queues, job, repeat) {
  */
 function adapterOf(app) {
   const { name, meta } = app;
-  expectMethods('lost schedules', () => meta.queue, ['_getQueue', '_getRepeatKey', '_queuePush']);
-  expectMethods('lost schedules', () => meta.util, ['executeBean']);
-  expectMethods('skipped ticks', () => meta.queue, ['_getRepeatKey']);
-  expectMethods('tenants', () => meta.util, ['executeBean']);
+  // The flag `appReady` does not exist before it is true, so only a second sign can replace a renamed one.
+  let hasAnnouncedReady = false;
+  app.once('eb:event:appReady', () => {
+    hasAnnouncedReady = true;
+  });
   /** @type {(job: any) => string | undefined} */
   const scheduleOf = ({ data: info }) =>
     info && info.module === 'a-base' && info.queueName === 'schedule'
@@ -121,7 +124,8 @@ function adapterOf(app) {
   return {
     name,
     scheduleQueue: '||a-base||schedule',
-    isUp: () => Boolean(meta.appReady),
+    isUp: () => Boolean(meta.appReady) || hasAnnouncedReady,
+    checkWhenUp: () => checkNames(CABLOY4, 'up', app),
     // The agent's warm-up starts the default tenant.
     mainTenants: () => [],
     async start(subdomain) {
@@ -170,18 +174,20 @@ function adapterOf(app) {
  * Watches a worker process whose startups are loaded, and have not run yet.
  * @param {any} app
  * @param {{startups?: Startups}} drain
+ * @param {string} source Code that has loaded them.
  */
-function watch(app, drain) {
+function watch(app, drain, source) {
+  checkNames(CABLOY4, 'load', app, source);
   const startups = new Startups(adapterOf(app));
   drain.startups = startups;
   onWorkerClass('ticks', methods => hookTicks(methods, startups));
-  const hasTenants = patch(
+  if (missing.has('startups')) return;
+  patch(
     'startups',
     () => app.meta,
     '_runStartupInstance',
     (run, [{ subdomain }]) => startups.ofTenant(subdomain, run),
   );
-  if (!hasTenants) return;
   patch(
     'startups',
     () => app.meta,
@@ -242,4 +248,10 @@ function hookStartups(app, { guardsStartups }) {
   );
 }
 
-module.exports = { hookStartups, watch };
+/** Reports a process that has a worker, although the preload has not seen its startups. */
+function reportUnknownLoader() {
+  const file = 'lib/module/startup.js';
+  reportUnwatched(CABLOY4[file].loses, `${file} is missing`);
+}
+
+module.exports = { hookStartups, reportUnknownLoader, watch };

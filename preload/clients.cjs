@@ -5,6 +5,7 @@ const { StartupError, resolveFileRefs } = require('./boot-files.cjs');
 const { attempt, log } = require('./hooks.cjs');
 const { LeaderFile, namesServer } = require('./leader-file.cjs');
 const { hookMaster } = require('./master-timeout.cjs');
+const { IOREDIS, checkNames } = require('./private-names.cjs');
 const { DEMOTED, completeAddress, readRoles, toRedisOptions } = require('./redis-options.cjs');
 const { borrowingHook } = require('./switchover.cjs');
 const { useLeaderFile } = require('./tick-claims.cjs');
@@ -55,6 +56,12 @@ function resolvePrefix(options) {
   if (options.keyPrefix === true && options.cabloyPrefix) options.keyPrefix = options.cabloyPrefix;
 }
 
+/** @param {any} client */
+function checkClient(client) {
+  checkNames(IOREDIS, 'creation', client);
+  checkNames(IOREDIS, 'connection', client);
+}
+
 /**
  * @param {any} boot
  * @param {boolean} isApp Whether this process is the app, and no tool that somebody runs in its container.
@@ -84,6 +91,8 @@ function clientHook(boot, isApp, configuredClients = () => []) {
     resolvePrefix(options);
     const isOfRole = Boolean(options.cabloyClient) || servers.some(server => namesServer(options, server));
     if (isOfRole && options.reconnectOnError === null) options.reconnectOnError = reconnectOnError;
+    // The status must warn before a switchover needs these names. They exist when the constructor has ended.
+    if (options.cabloyClient) queueMicrotask(() => checkClient(client));
     if (options.cabloyMaster) hookMaster(client);
     borrow(client);
   };

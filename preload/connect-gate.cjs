@@ -6,6 +6,7 @@
 
 const net = require('net');
 const { patch } = require('./hooks.cjs');
+const { IOREDIS, checkNames } = require('./private-names.cjs');
 
 /**
  * @param {any} error
@@ -28,7 +29,7 @@ class ConnectGate {
     /** @param {any} connector */
     const set = connector => {
       Object.defineProperty(client, 'connector', { value: connector, writable: true });
-      this.isInstalled = Boolean(client.commandQueue && client.offlineQueue) && this.hook(connector);
+      this.isInstalled = checkNames(IOREDIS, 'creation', client) && this.hook(connector);
     };
     Object.defineProperty(client, 'connector', { configurable: true, enumerable: true, get: () => undefined, set });
   }

@@ -5,7 +5,7 @@
 // framework's lock for the startup. So a process that finds another value knows that the work is not done.
 'use strict';
 
-const { giveUp } = require('./hooks.cjs');
+const { giveUp, missing } = require('./hooks.cjs');
 const { hashOfFileVersions, isMigration } = require('./migrations.cjs');
 
 /**
@@ -29,6 +29,7 @@ function giveUpIfUnsupported(error) {
  * @param {() => Promise<unknown>} run Sets the flag, and runs the startup unless the flag was set before.
  */
 async function runUnlessSucceeded(app, startup, flag, run) {
+  if (missing.has('startups with debounce')) return run();
   // An old pod that starts during a deploy finds nothing to migrate. That success says nothing of the new release.
   const marker = () => (isMigration(startup) ? hashOfFileVersions(app) : 1);
   try {

@@ -7,12 +7,13 @@ const fs = require('fs');
 const MAX_MESSAGE = 300;
 
 /** Versions in which the project's tests have found all interfaces. */
-const TESTED = 'Vona 5.0.280 and 5.1.34, and CabloyJS 4.30.12';
+const TESTED = 'Vona 5.0.280 and CabloyJS 4.30.12';
 
 /** The guarantee that depends on each part. The names of the parts are in the reports to the agent. */
 const LOSSES = {
   startups: 'a failed startup does not keep its pod unready',
   'startups with debounce': 'a failed startup with debounce is not repeated',
+  migrations: 'a new pod can skip its migrations if an old one has just started',
   tenants: 'tenants are not started before their first request',
   ticks: 'native schedules cannot be suspended',
   'skipped ticks': 'a skipped tick counts as done',
@@ -26,6 +27,16 @@ const LOSSES = {
 };
 
 /** @typedef {keyof typeof LOSSES} Part */
+
+/** @type {Partial<Record<Part, Part[]>>} The parts that cannot work without each part. */
+const DEPENDENTS = {
+  startups: ['tenants', 'lost schedules'],
+  ticks: ['skipped ticks', 'foreign ticks'],
+  'lost schedules': ['foreign ticks'],
+};
+
+/** @type {(part: Part) => Part[]} */
+const withDependents = part => [part, ...(DEPENDENTS[part] || []).flatMap(withDependents)];
 
 /** @type {Set<Part>} What cannot be watched. */
 const missing = new Set();
@@ -52,12 +63,12 @@ function describeLoss(parts) {
 }
 
 /**
- * Records that the app continues without these parts.
+ * Records that the app continues without these parts, and without those that need them.
  * @param {Part[]} parts
  * @param {unknown} cause
  */
 function giveUp(parts, cause) {
-  const unknown = parts.filter(part => !missing.has(part));
+  const unknown = [...new Set(parts.flatMap(withDependents))].filter(part => !missing.has(part));
   if (unknown.length > 0) log(`warning: ${describeLoss(unknown)}: ${cause}`);
   unknown.forEach(part => missing.add(part));
 }
@@ -82,15 +93,6 @@ function attempt(part, use) {
     giveUp([part], error);
     return undefined;
   }
-}
-
-/**
- * Gives the part up unless all these methods exist.
- * @type {(part: Part, ownerOf: () => any, names: string[]) => void}
- */
-function expectMethods(part, ownerOf, names) {
-  const lacking = attempt(part, () => names.find(name => typeof ownerOf()[name] !== 'function'));
-  if (lacking) giveUp([part], `${lacking} is no function`);
 }
 
 /**
@@ -167,7 +169,7 @@ function onWorkerClass(part, hook) {
   const known = new WeakSet();
   onNew(
     part,
-    methods => 'getNextJob' in methods && 'processJob' in methods,
+    methods => 'getNextJob' in methods && ('isRunning' in methods || 'processJob' in methods),
     worker => {
       const methods = Object.getPrototypeOf(worker);
       if (known.has(methods)) return;
@@ -182,14 +184,15 @@ function onWorkerClass(part, hook) {
  * @param {(client: any) => void} hook
  */
 function onClient(hook) {
+  // These methods are public, and a client of Redis Cluster lacks the last one.
   const isClass = (/** @type {object} */ methods) =>
-    ['sendCommand', 'duplicate', 'parseOptions'].every(name => name in methods);
+    ['sendCommand', 'duplicate', 'monitor'].every(name => name in methods);
   onNew('Redis settings', isClass, client => client.options && hook(client));
 }
 
 module.exports = {
+  LOSSES,
   attempt,
-  expectMethods,
   giveUp,
   log,
   messageOf,

@@ -23,6 +23,7 @@ const START_TIMEOUT_MS = 30000;
  * @property {string} name Name of the app.
  * @property {string} scheduleQueue End of the names of the queues that have only ticks.
  * @property {() => boolean} isUp Whether the startups of the whole app are done.
+ * @property {() => unknown} checkWhenUp Looks for the private names that exist only from then on.
  * @property {() => string[]} mainTenants Tenants of which one must start before the process serves.
  * @property {(tenant: string) => Promise<boolean>} start Resolves to false if the tenant is unknown or disabled.
  * @property {string} scheduleStartup Name of the startup with which the framework writes its schedules.
@@ -58,6 +59,7 @@ class Startups {
     this.skipped = new Map();
     /** @type {Map<string, {at: number, delay: number}>} */
     this.retries = new Map();
+    this.wasUp = false;
     this.wasReady = false;
     this.queueNames = collectQueueNames();
     this.ownJobs = new OwnJobs(
@@ -138,9 +140,18 @@ class Startups {
     return !tenant || this.awaited().includes(tenant);
   }
 
+  /** @returns {boolean} Whether the startups of the whole app are done. */
+  isUp() {
+    if (!this.wasUp && this.adapter.isUp()) {
+      this.wasUp = true;
+      this.adapter.checkWhenUp();
+    }
+    return this.wasUp;
+  }
+
   /** @returns {boolean} Whether this process can serve. */
   hasStarted() {
-    return missing.has('startups') || (this.adapter.isUp() && this.awaited().length === 0);
+    return missing.has('startups') || (this.isUp() && this.awaited().length === 0);
   }
 
   /** @returns {boolean} Whether the pod has been ready since this process has started. */
@@ -229,7 +240,7 @@ class Startups {
 
   async round() {
     const { watches, tenants = [] } = this.link.desired;
-    if (!watches || missing.has('startups') || !this.adapter.isUp()) return;
+    if (!watches || missing.has('startups') || !this.isUp()) return;
     // The app itself makes the first attempt for these.
     this.awaited()
       .filter(tenant => !this.retries.has(tenant))

@@ -192,7 +192,8 @@ class Twin {
     const { name, type, isRead } = kindOf(command);
     // No command blocks or subscribes inside MULTI.
     if (type === 'subscription' && (!this.transaction || name === 'quit')) return this.sendToBoth(connection, command);
-    if (this.member.sharesChannels && this.client.condition.subscriber) return sendDirectly(this.client, command);
+    const { subscriber } = this.client.condition || {};
+    if (this.member.sharesChannels && subscriber) return sendDirectly(this.client, command);
     if (type === 'blocking' && !this.transaction) {
       const blocking = blockingReads.get(command) || BlockingRead.of(command, name);
       if (blocking) return this.sendStep(connection, command, blocking);

@@ -4,14 +4,15 @@
 const { isDeepStrictEqual } = require('util');
 const { findTickError, keepDueTick, redisOf } = require('./bullmq.cjs');
 const { runUnlessSucceeded } = require('./debounce.cjs');
-const { attempt, expectMethods, messageOf, patch } = require('./hooks.cjs');
+const { attempt, messageOf, missing, patch } = require('./hooks.cjs');
+const { VONA, checkNames, service } = require('./private-names.cjs');
 const { recordLock, track } = require('./running-startups.cjs');
 const { Startups } = require('./startups.cjs');
 
 const SCHEDULE_STARTUP = 'a-schedule:loadSchedules';
 
-/** @type {(app: any, name: string) => any} */
-const service = (app, name) => app.bean._getBean(`a-${name}.service.${name}`);
+/** End of the name of each tenant's queue of schedules. */
+const SCHEDULE_QUEUE = '||a-schedule.queue.schedule';
 
 /** @type {(value: unknown) => boolean} */
 const isObject = value => Object.prototype.toString.call(value) === '[object Object]';
@@ -62,14 +63,10 @@ const removeSchedule = (queue, key) => keepDueTick(queue, key).then(() => queue.
 
 /**
  * @param {any} app
+ * @param {() => boolean} isUp
  * @returns {import('./startups.cjs').Adapter}
  */
-function adapterOf(app) {
-  expectMethods('lost schedules', () => service(app, 'queue'), ['getQueue', 'prepareJobInfo']);
-  expectMethods('lost schedules', () => service(app, 'schedule'), ['getScheduleKey', 'addSchedule']);
-  expectMethods('lost schedules', () => app.bean.executor, ['newCtx']);
-  expectMethods('skipped ticks', () => app.bean.onion.schedule, ['getOnionsEnabledCached']);
-  expectMethods('tenants', () => service(app, 'instance'), ['instanceStartupIsolate']);
+function adapterOf(app, isUp) {
   /**
    * Templates in Redis that are as declared, by key. A context costs a tenant's database.
    * @type {Map<string, string>}
@@ -135,8 +132,9 @@ function adapterOf(app) {
   }
   return {
     name: app.name,
-    scheduleQueue: '||a-schedule.queue.schedule',
-    isUp: () => Boolean(app.meta.appStarted),
+    scheduleQueue: SCHEDULE_QUEUE,
+    isUp,
+    checkWhenUp: () => checkNames(VONA, 'up', app),
     mainTenants() {
       const { instances } = app.config.instance;
       const names = Object.keys(instances).filter(name => instances[name]);
@@ -177,6 +175,7 @@ function adapterOf(app) {
     redis: () => app.bean.redis.get('queue'),
     workers: Number((app.meta.env || {}).SERVER_WORKERS) || undefined,
     scheduleOf(job) {
+      if (job.opts.repeat && job.queueName.endsWith(SCHEDULE_QUEUE)) checkNames(VONA, 'tick', job);
       const name = job.data && job.data.data && job.data.data.scheduleName;
       return typeof name === 'string' && job.name.endsWith(name.replace(':', '.schedule.'))
         ? name.replace(':', '.')
@@ -216,14 +215,15 @@ function flagOf(runner, startup, tenant) {
 /**
  * Watches a process whose modules are loaded, and whose startups have not run yet.
  * @param {any} app
+ * @param {() => boolean} isUp
  * @returns {Startups}
  */
-function watch(app) {
-  const startups = new Startups(adapterOf(app));
+function watch(app, isUp) {
+  checkNames(VONA, 'load', app);
+  const startups = new Startups(adapterOf(app, isUp));
   const methodsOf = (/** @type {string} */ name) => () => Object.getPrototypeOf(service(app, name));
-  if (
-    patch('startups', methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run))
-  ) {
+  if (!missing.has('startups')) {
+    patch('startups', methodsOf('startup'), 'runStartupInstance', (run, [tenant]) => startups.ofTenant(tenant, run));
     patch('startups', methodsOf('startup'), 'runStartup', (run, [startup, instanceName]) => {
       const tenant = instanceName === null ? undefined : instanceName;
       const debounce = attempt('startups with debounce', () => debounceOf(app, startup));

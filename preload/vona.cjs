@@ -2,7 +2,7 @@
 // variable. Each process of the container loads this file, so it loads the others only when it needs them.
 'use strict';
 
-const { attempt, giveUp, log, onWorkerClass, patch, reportMissing } = require('./hooks.cjs');
+const { attempt, giveUp, log, onWorkerClass, patch } = require('./hooks.cjs');
 
 /** @typedef {InstanceType<typeof import('./drain.cjs').Drain>} Drain */
 /** @typedef {import('./startups.cjs').Startups} Startups */
@@ -105,6 +105,28 @@ function hookShutdown() {
 }
 
 /**
+ * Adds the resource's configuration to that of the app.
+ * @param {any} app
+ * @param {Configure} configure
+ */
+function hookConfig(app, configure) {
+  /** @type {Complete | undefined} */
+  let complete;
+  const canMerge = patch(
+    'Redis settings',
+    () => app.options,
+    'config',
+    async load => {
+      const files = await load();
+      return complete ? { default: withLastFile(files.default, complete) } : files;
+    },
+  );
+  if (!canMerge) return;
+  const built = /** @type {any} */ (globalThis).__bootstrapOptions__.env;
+  complete = attempt('Redis settings', () => configure(built, app.options.env));
+}
+
+/**
  * Hooks the app of this process as soon as Vona creates it. Each part works without the others.
  * @param {Configure} configure
  * @param {boolean} isApp Whether the name of the main script shows that this process is the app.
@@ -115,53 +137,43 @@ function install(configure, isApp) {
   let isFound = false;
   /** @type {Startups | undefined} */
   let startups;
-  /** @type {object | undefined} */
-  let link;
   onWorkerClass('ticks', methods => {
     if (startups) return require('./workers.cjs').hookTicks(methods, startups);
     // A script in the app's container may have workers too. It has none of Vona's two global variables.
     if (!isMainThread() || (!isFound && !('__bootstrapOptions__' in globalThis))) return undefined;
     // Vona creates its first worker in a startup, so it is too late to watch those.
-    giveUp(
-      ['startups', 'tenants', 'ticks', 'lost schedules'],
-      isFound ? 'its start is not announced' : 'it has no global __app__',
-    );
-    if (!isFound) giveUp(['Redis settings'], 'it has no global __app__');
-    link = link || new (require('./agent.cjs').AgentLink)(() => ({ started: true, ...reportMissing() }));
+    const name = isFound ? 'appStart' : '__app__';
+    require('./agent.cjs').reportUnwatched(require('./private-names.cjs').VONA[name].loses, `${name} is missing`);
     return undefined;
   });
   /** @param {any} app */
   function set(app) {
     Object.defineProperty(globalThis, '__app__', { value: app, writable: true, enumerable: true });
     isFound = true;
-    /** @type {Complete | undefined} */
-    let complete;
-    const canMerge = patch(
-      'Redis settings',
-      () => app.options,
-      'config',
-      async load => {
-        const files = await load();
-        return complete ? { default: withLastFile(files.default, complete) } : files;
-      },
-    );
-    if (canMerge)
-      complete = attempt('Redis settings', () =>
-        configure(/** @type {any} */ (globalThis).__bootstrapOptions__.env, app.options.env),
-      );
+    const { VONA, checkNames } = require('./private-names.cjs');
+    if (checkNames(VONA, 'creation', app)) hookConfig(app, configure);
     if (!isMainThread()) return;
 
     const drain = startDrain();
+    let isUp = false;
+    /** @type {(result: unknown) => unknown} */
+    const markUp = result => {
+      isUp = true;
+      return result;
+    };
     patch(
       'startups',
       () => app.util,
       'monkeyModule',
-      (proceed, args) => {
+      (runHook, args) => {
         if (args.includes('appStart')) {
-          startups = attempt('startups', () => require('./vona-app.cjs').watch(app));
+          startups = attempt('startups', () => require('./vona-app.cjs').watch(app, () => isUp));
           drain.startups = startups;
         }
-        return proceed();
+        // The hook `appStarted` begins as soon as `appReady` has ended.
+        if (args.includes('appStarted')) isUp = true;
+        const running = runHook();
+        return args.includes('appReady') ? Promise.resolve(running).then(markUp) : running;
       },
     );
   }

@@ -30,7 +30,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 39] = scripts!(
+pub const PRELOAD: [(&str, &str); 40] = scripts!(
     "preload.cjs",
     "adoption.cjs",
     "agent.cjs",
@@ -53,6 +53,7 @@ pub const PRELOAD: [(&str, &str); 39] = scripts!(
     "migrations.cjs",
     "old-connection.cjs",
     "own-jobs.cjs",
+    "private-names.cjs",
     "redis-commands.cjs",
     "redis-options.cjs",
     "report.lua",

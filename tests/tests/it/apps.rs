@@ -27,6 +27,7 @@ mod guard;
 mod idle;
 mod moves;
 mod native_work;
+mod private_names;
 mod repairs;
 mod startups;
 mod takeover;

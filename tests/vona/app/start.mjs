@@ -7,7 +7,10 @@ import { createRequire, register } from 'node:module';
 // The builder writes it into the code.
 process.env.META_MODE = 'prod';
 register('./hooks.mjs', import.meta.url);
-if (process.env.FX_RENAME) (await import('./rename.mjs')).install();
+if (process.env.FX_RENAME) {
+  await import('./rename.mjs');
+  register('./rename.mjs', import.meta.url);
+}
 const { bootstrap } = await import('vona');
 const require = createRequire(import.meta.url);
 

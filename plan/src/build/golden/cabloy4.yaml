@@ -816,6 +816,8 @@ data:
     the preload script
   preload.cjs: |
     the preload script
+  private-names.cjs: |
+    the preload script
   queue.json: |
     {
       "host": "redis-main",
@@ -1026,8 +1028,6 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
           runAsNonRoot: true
-          seccompProfile:
-            type: RuntimeDefault
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config

@@ -485,6 +485,8 @@ data:
     the preload script
   preload.cjs: |
     the preload script
+  private-names.cjs: |
+    the preload script
   queue.json: |
     {
       "host": "redis",
@@ -672,8 +674,6 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
           runAsNonRoot: true
-          seccompProfile:
-            type: RuntimeDefault
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config

@@ -301,6 +301,8 @@ data:
     the preload script
   preload.cjs: |
     the preload script
+  private-names.cjs: |
+    the preload script
   queue.json: |
     {
       "host": "b",
@@ -483,8 +485,6 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
           runAsNonRoot: true
-          seccompProfile:
-            type: RuntimeDefault
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config

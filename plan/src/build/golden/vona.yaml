@@ -508,6 +508,8 @@ data:
     the preload script
   preload.cjs: |
     the preload script
+  private-names.cjs: |
+    the preload script
   redis-commands.cjs: |
     the preload script
   redis-options.cjs: |
@@ -689,8 +691,6 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
           runAsNonRoot: true
-          seccompProfile:
-            type: RuntimeDefault
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/cabloy/config
