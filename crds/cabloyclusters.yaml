@@ -465,9 +465,7 @@ spec:
                     - message: must be between 1s and 8760h
                       rule: duration(self.replace('d', 'h')) >= duration('1s') && duration(self.replace('d', 'h')) <= duration('8760h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 31536000)
                   output:
-                    description: |-
-                      Keep the first 1 KiB of each answer of the app. All who can reach port 7070 of a pod can read it. Default
-                      `false`.
+                    description: Keep the first 1 KiB of each answer of the app. Default `false`.
                     nullable: true
                     type: boolean
                   runs:
@@ -533,7 +531,9 @@ spec:
                       description: Receiver of messages.
                       properties:
                         details:
-                          description: Set it to false to keep error messages of the app and of Redis out of the messages. Default `true`.
+                          description: |-
+                            Set it to true to send the app's own text too, such as its errors and the ids of its jobs. That may have data
+                            of customers. Default `false`.
                           nullable: true
                           type: boolean
                         mentions:
@@ -2188,6 +2188,10 @@ spec:
                 items:
                   type: string
                 type: array
+              agentToken:
+                description: Value of the header `Cabloy-Token`, without which port 7070 of the agents leaves out the app's errors.
+                nullable: true
+                type: string
               changes:
                 description: Last deploys and edits of Redis, the oldest first.
                 items:
@@ -2375,8 +2379,12 @@ spec:
                       description: Command of `kubectl` that shows more about the pod. The message has it too.
                       nullable: true
                       type: string
+                    markup:
+                      description: Parts of the message, from which `cabloy` writes it for its reader.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     message:
-                      description: Description of the problem.
+                      description: What has happened, and what helps. Each command ends its line.
                       type: string
                     path:
                       description: Location of the problem, such as a file or the address of a server. The message has it too.
@@ -2399,7 +2407,6 @@ spec:
                       nullable: true
                       type: string
                   required:
-                  - message
                   - reason
                   type: object
                 type: array
@@ -2424,8 +2431,12 @@ spec:
                     items:
                       type: string
                     type: array
+                  markup:
+                    description: Parts of the message, from which `cabloy` writes it for its reader.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   message:
-                    description: Step that the move waits for.
+                    description: What has happened, and what helps. Each command ends its line.
                     type: string
                   to:
                     description: New masters, as `host:port/db`.
@@ -2433,7 +2444,6 @@ spec:
                       type: string
                     type: array
                 required:
-                - message
                 - to
                 type: object
               removedRuns:
@@ -2484,8 +2494,12 @@ spec:
                       description: Reason why the schedule needs attention. Absent if it needs none.
                       nullable: true
                       properties:
+                        markup:
+                          description: Parts of the message, from which `cabloy` writes it for its reader.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                         message:
-                          description: Description of the problem.
+                          description: What has happened, and what helps. Each command ends its line.
                           type: string
                         reason:
                           description: Kind of the problem, such as `TicksMissed`.
@@ -2495,7 +2509,6 @@ spec:
                           nullable: true
                           type: string
                       required:
-                      - message
                       - reason
                       type: object
                     state:
@@ -2608,8 +2621,12 @@ spec:
                       description: Reason why the schedule needs attention. Absent if it needs none.
                       nullable: true
                       properties:
+                        markup:
+                          description: Parts of the message, from which `cabloy` writes it for its reader.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                         message:
-                          description: Description of the problem.
+                          description: What has happened, and what helps. Each command ends its line.
                           type: string
                         reason:
                           description: Kind of the problem, such as `TicksMissed`.
@@ -2619,7 +2636,6 @@ spec:
                           nullable: true
                           type: string
                       required:
-                      - message
                       - reason
                       type: object
                     state:
@@ -2642,9 +2658,12 @@ spec:
                       format: int32
                       nullable: true
                       type: integer
+                    markup:
+                      description: Parts of the message, from which `cabloy` writes it for its reader.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     message:
-                      description: Reason why the task waits or has failed.
-                      nullable: true
+                      description: What has happened, and what helps. Each command ends its line.
                       type: string
                     name:
                       description: Name of the task.

@@ -121,7 +121,7 @@ spec:
     environment: production
     receivers:
       - {name: ops, type: DingTalk, mentions: ["13800138000"]}
-      - {name: finance, type: Feishu, schedules: [nightly-report], details: false}
+      - {name: finance, type: Feishu, schedules: [nightly-report], details: true}
       - {name: watchdog, type: Heartbeat}
   rollout: {onRedisChange: Restart}
   # Without this line, a deletion leaves the Redis settings that the app needs.

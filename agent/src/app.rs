@@ -645,7 +645,7 @@ mod tests {
                 (outcome.kind, &*outcome.reason),
                 expected,
                 "{behavior:?}: {}",
-                outcome.message
+                outcome.message.as_str()
             );
         }
     }
@@ -681,7 +681,12 @@ mod tests {
         let calls = async {
             for _ in 0..6 {
                 let outcome = called_through(port, &connections).await;
-                assert_eq!(outcome.kind, OutcomeKind::Done, "{}", outcome.message);
+                assert_eq!(
+                    outcome.kind,
+                    OutcomeKind::Done,
+                    "{}",
+                    outcome.message.as_str()
+                );
             }
         };
         tokio::join!(calls, app);

@@ -11,6 +11,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use cabloy_crds::agent_status::Problem;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use clap::ValueEnum;
 use jiff::{SignedDuration, Timestamp};
@@ -172,10 +174,11 @@ impl CircuitBreakers {
         let (name, work) = task.name_and_work();
         Some(Problem {
             reason: ProblemKind::AgentTaskPaused,
-            message: format!(
-                "the agent crashed during its task {name}, so it does not {work} until \
-                 {end:.0}; if it was OOMKilled, raise agent.resources.limits.memory"
-            ),
+            message: message![
+                "the agent crashed during its task {name}, so it does not {work} until ",
+                Message::second(*end),
+                "; if it was OOMKilled, raise agent.resources.limits.memory"
+            ],
             path: Some(name.to_owned()),
         })
     }

@@ -251,7 +251,7 @@ async fn probe(
                 let problems: Vec<_> = invalid
                     .problems
                     .into_iter()
-                    .map(|problem| problem.message)
+                    .map(|problem| problem.message.to_string())
                     .collect();
                 anyhow::anyhow!("{}: {}", config_dir.display(), problems.join("; "))
             })?,

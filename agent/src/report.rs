@@ -4,6 +4,7 @@
 //! A report needs the state of `runs`, `native` and `roles` together. They must not import each other, so this is the
 //! only module that sees all three.
 
+mod audience;
 mod bounded_response;
 pub(crate) mod endpoints;
 mod metrics;

@@ -3,6 +3,7 @@
 //! The resource has only a summary of each schedule. The details come from the agents, which this module queries
 //! through the proxy of the API server, or by `kubectl port-forward` if the API server cannot reach the pods.
 
+mod agent_request;
 mod connect;
 pub mod direct;
 mod flags;
@@ -20,6 +21,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cabloy_crds::CabloyClusterSpec;
 use cabloy_crds::activity::{Activity, Query};
+use cabloy_crds::agent_token::AgentToken;
+use cabloy_crds::remedy::Place;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::{
     CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
@@ -36,6 +39,7 @@ use kube::{
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
+use self::agent_request::AgentRequest;
 pub use self::connect::ClusterArgs;
 use self::direct::SharedAnswers;
 use self::kubectl::Kubectl;
@@ -80,6 +84,8 @@ pub struct Cluster {
     pub context: Option<String>,
     pub namespace: String,
     app: Option<String>,
+    /// Options with which the user has reached it.
+    args: ClusterArgs,
     forwarding: Option<Arc<Forwarding>>,
     /// Present if this process reaches the agents at the addresses of their pods.
     direct: Option<Arc<SharedAnswers>>,
@@ -108,6 +114,11 @@ impl Cluster {
             direct: Some(Arc::default()),
             ..self
         }
+    }
+
+    /// Returns where the user runs the remedies for an app of this namespace.
+    pub fn place(&self, app: &str) -> Place {
+        self.args.shell(&self.namespace, app)
     }
 
     /// Returns the API of the namespace's apps.
@@ -298,10 +309,14 @@ impl Cluster {
             .collect();
         // `false` sorts first: the leader, then the pods that are not ready.
         pods.sort_by_key(|pod| (Some(pod.name_any().as_str()) != leader, is_ready(pod)));
+        let token = resource
+            .status
+            .as_ref()
+            .and_then(|status| status.agent_token.as_ref());
         let answers = pods
             .iter()
             .take(count)
-            .map(|pod| async move { (pod.name_any(), self.agent(pod).await) });
+            .map(|pod| async move { (pod.name_any(), self.agent(pod, token).await) });
         let mut answers = join_all(answers).await;
         // A new leader may be among the pods that were not queried.
         let new_leader = answers
@@ -309,7 +324,7 @@ impl Cluster {
             .filter_map(|(_, answer)| answer.as_ref().ok()?.election.as_ref()?.leader.clone())
             .find(|leader| answers.iter().all(|(name, _)| name != leader));
         if let Some(leader) = pods.iter().find(|pod| pod.metadata.name == new_leader) {
-            answers.push((leader.name_any(), self.agent(leader).await));
+            answers.push((leader.name_any(), self.agent(leader, token).await));
         }
         let mut error = None;
         let mut agents = BTreeMap::new();
@@ -379,7 +394,7 @@ impl Cluster {
         let Some(cause) = app.unsupported_leader() else {
             return Ok(());
         };
-        let advice = update_advice(resource, &app);
+        let advice = update_advice(resource, &self.place(&app.name));
         Err(anyhow::anyhow!("{cause}, so nothing was changed: to update it, {advice}").into())
     }
 
@@ -444,7 +459,12 @@ impl Cluster {
         pods.sort_by_key(|pod| (!pod.leading, !pod.ready));
         let mut error = None;
         for pod in pods.iter().take(MAX_QUERIED_PODS) {
-            match self.query(&pod.name, pod.ip, endpoint, REDIS_TIMEOUT).await {
+            let request = AgentRequest {
+                endpoint,
+                token: app.agent_token.as_ref(),
+                timeout: REDIS_TIMEOUT,
+            };
+            match self.query(&pod.name, pod.ip, request).await {
                 Ok(answer) => return Ok(answer),
                 Err(message) => {
                     error.get_or_insert(message);
@@ -462,14 +482,13 @@ impl Cluster {
     }
 
     /// Reads `/status` of an agent.
-    async fn agent(&self, pod: &Pod) -> Result<AgentStatus, String> {
-        self.query(
-            &pod.name_any(),
-            pod::ip_of(pod),
-            STATUS_ENDPOINT,
-            AGENT_TIMEOUT,
-        )
-        .await
+    async fn agent(&self, pod: &Pod, token: Option<&AgentToken>) -> Result<AgentStatus, String> {
+        let request = AgentRequest {
+            endpoint: STATUS_ENDPOINT,
+            token,
+            timeout: AGENT_TIMEOUT,
+        };
+        self.query(&pod.name_any(), pod::ip_of(pod), request).await
     }
 }
 
@@ -563,6 +582,7 @@ mod tests {
             path => agent(path),
         });
         let cluster = Cluster {
+            args: ClusterArgs::default(),
             client,
             context: None,
             namespace: "shop".into(),
@@ -576,6 +596,7 @@ mod tests {
     #[tokio::test]
     async fn the_history_of_a_shard_can_be_read_and_no_other_path() {
         let cluster = Cluster {
+            args: ClusterArgs::default(),
             client: client(|_| (200, json!(History::default()))),
             context: None,
             namespace: "shop".into(),
@@ -642,7 +663,10 @@ mod tests {
                     _ => list(json!([])),
                 }
             };
+            let mut args = ClusterArgs::default();
+            args.context = Some("prod".into());
             let cluster = Cluster {
+                args,
                 client: client(respond),
                 context: Some("prod".into()),
                 namespace: "shop".into(),
@@ -669,6 +693,7 @@ mod tests {
         let edits = Arc::new(AtomicUsize::new(0));
         let count = edits.clone();
         let cluster = Cluster {
+            args: ClusterArgs::default(),
             client: client(move |path| match path {
                 "/apis/cabloy.io/v1alpha1/namespaces/shop/cabloyclusters" => {
                     let list = json!({ "metadata": {}, "items": [shop(&json!({}))] });

@@ -8,20 +8,22 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::Verdict;
 use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::message;
+use cabloy_crds::message::Suggestion;
 use cabloy_crds::page::Page;
 use cabloy_crds::problem::{ProblemKind, Source};
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::termination::cause_of;
 use cabloy_crds::texts::{Texts, fill};
-use cabloy_plan::pod_fault::{PodFault, describe_command};
+use cabloy_plan::pod_fault::PodFault;
 use jiff::tz::TimeZone;
 
 use crate::cluster::ClusterArgs;
-use crate::format::{span, zoned};
+use crate::format::{in_zone, span, zoned};
 use crate::model::app::{App, AppState};
 use crate::model::pod::{Pod, PodProblem};
 use crate::model::queue_cells;
-use crate::next_command::{command_for, next_command, page_of, text_in, with_context};
-use crate::terminal::quoted;
+use crate::next_command::{command_for, next_command, page_of};
 
 /// Something that a person should know about an app.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +34,8 @@ pub struct Fact {
     /// Kind of the problem, or name of the schedule, pod or queue.
     pub title: String,
     pub text: String,
+    /// Commands that help, each after its purpose.
+    pub remedies: Vec<String>,
     /// Command that shows more, after its purpose.
     pub command: Option<String>,
     /// Page that shows more.
@@ -63,7 +67,7 @@ pub fn facts(app: &App, texts: &Texts, zone: &TimeZone, cluster: &ClusterArgs) -
         app,
         texts,
         zone,
-        cluster,
+        place: cluster.place(app),
     };
     let mut facts = Vec::from_iter(collector.unexplained_state());
     facts.extend(collector.problems());
@@ -83,6 +87,7 @@ impl Fact {
             is_fault: false,
             title: title.to_owned(),
             text,
+            remedies: Vec::new(),
             command: None,
             page: None,
         }
@@ -93,7 +98,7 @@ struct Collector<'a> {
     app: &'a App,
     texts: &'a Texts,
     zone: &'a TimeZone,
-    cluster: &'a ClusterArgs,
+    place: Place,
 }
 
 impl Collector<'_> {
@@ -146,13 +151,15 @@ impl Collector<'_> {
             None if finding.pod.is_some() => (Topic::PodFault, &finding.reason),
             None => (Topic::Problem, &finding.reason),
         };
-        let text = text_in(self.texts, finding, self.cluster);
         Fact {
             topic,
             is_fault: !finding.is_hint() && !finding.is_progress(),
             title: title.clone(),
-            text: self.app.own_times(finding).convert(&text, self.zone),
-            command: next_command(self.app, finding, self.cluster),
+            text: self
+                .app
+                .sentence(finding, &finding.text(self.texts), self.zone),
+            remedies: finding.message.commands(&self.place),
+            command: next_command(self.app, finding, &self.place),
             page: page_of(self.app, finding),
         }
     }
@@ -161,8 +168,9 @@ impl Collector<'_> {
         let (reason, text) = self.app.problem_line(finding, self.texts);
         Fact {
             title: reason.to_owned(),
-            text,
-            command: Some(self.command_of(fault)),
+            text: text.to_string(),
+            remedies: Vec::new(),
+            command: fault.more.line(&self.place),
             ..self.problem(finding)
         }
     }
@@ -186,12 +194,10 @@ impl Collector<'_> {
             .filter_map(|pod| pod.last_exit.clone())
             .collect();
         let cause = cause_of(&exits, run).map_or(&run.message, |exit| &exit.message);
-        let message = format!("pod {pod}, during {name}: {}", cause.replace('\n', " "));
-        let fault = Finding {
-            pod: Some(pod.clone()),
-            command: Some(describe_command(pod, &self.app.namespace)),
-            ..Finding::new(finding.kind(), message)
-        };
+        let cause = cause.map_text(|text| text.replace('\n', " "));
+        let message = message!["pod {pod}, during {name}: ", cause]
+            .suggesting("more", Remedy::DescribePod { pod: pod.clone() });
+        let fault = Finding::of_pod(finding.kind(), pod, message);
         Some((pod, self.problem(&fault)))
     }
 
@@ -202,14 +208,14 @@ impl Collector<'_> {
             let result = match run.verdict {
                 Verdict::Done | Verdict::Cancelled => word.to_lowercase(),
                 Verdict::Failed | Verdict::Unknown | Verdict::Missed => {
-                    format!("{} {}: {}", word.to_uppercase(), run.reason, run.message)
+                    format!("{} {}", word.to_uppercase(), run.failure().as_str())
                 }
             };
             let tick = zoned(run.tick, self.zone);
             let text = fill(self.texts.removed_during_run, &[&tick, &result]);
-            let history = self.cluster.command(&format!("history {}", quoted(name)));
+            let history = Suggestion::new("past runs", Remedy::History { task: name.clone() });
             Fact {
-                command: Some(format!("past runs: {history}")),
+                command: history.line(&self.place),
                 page: Some(Page::Activity(name.clone())),
                 ..Fact::note(Topic::Detail, name, text.replace('\n', " "))
             }
@@ -246,7 +252,7 @@ impl Collector<'_> {
             .any(|finding| finding.pod.as_ref() == Some(&pod.name));
         if let Some(fault) = pod.fault.as_ref().filter(|_| !is_named) {
             facts.push(Fact {
-                command: Some(self.command_of(fault)),
+                command: fault.more.line(&self.place),
                 ..note(fault.cause.clone())
             });
         }
@@ -256,7 +262,11 @@ impl Collector<'_> {
             PodProblem::Agent(problem) => !is_reported(problem.reason, problem.path.as_deref()),
         };
         for problem in pod.problems.iter().filter(is_new) {
-            facts.push(note(pod.own_times.convert(&problem.to_string(), self.zone)));
+            let message = problem.message();
+            facts.push(Fact {
+                remedies: message.commands(&self.place),
+                ..note(in_zone(&message, self.zone))
+            });
         }
         facts
     }
@@ -265,7 +275,7 @@ impl Collector<'_> {
         self.app.pods.iter().filter_map(|pod| {
             let exit = pod.last_exit.as_ref()?;
             let age = span(exit.at, self.app.read_at);
-            let text = fill(self.texts.exited, &[&age, &exit.message]);
+            let text = fill(self.texts.exited, &[&age, &exit.message.as_str()]);
             Some(self.about_pod(Topic::Recent, pod, text))
         })
     }
@@ -291,7 +301,7 @@ impl Collector<'_> {
                 Page::Queue(queue.name.clone())
             };
             Some(Fact {
-                command: command_for(&page, self.cluster),
+                command: command_for(&page).and_then(|more| more.line(&self.place)),
                 page: Some(page),
                 ..Fact::note(Topic::Recent, &queue.name, text)
             })
@@ -299,17 +309,17 @@ impl Collector<'_> {
     }
 
     fn about_pod(&self, topic: Topic, pod: &Pod, text: String) -> Fact {
-        let describe = describe_command(&pod.name, &self.app.namespace);
+        let describe = Suggestion::new(
+            "more",
+            Remedy::DescribePod {
+                pod: pod.name.clone(),
+            },
+        );
         Fact {
-            command: Some(format!("more: {}", with_context(&describe, self.cluster))),
+            command: describe.line(&self.place),
             page: Some(Page::Pods),
             ..Fact::note(topic, &pod.name, text)
         }
-    }
-
-    fn command_of(&self, fault: &PodFault) -> String {
-        let command = with_context(&fault.command, self.cluster);
-        format!("{}: {command}", fault.purpose)
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub mod cron;
 
+use cabloy_crds::message::Message;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -48,16 +49,9 @@ pub fn tick(tick: Timestamp, zone: &TimeZone, local: &TimeZone) -> String {
     format!("{text}{}", tick.to_zoned(zone.clone()).strftime("%:z"))
 }
 
-/// Replaces all times in UTC. The text must be wholly ours: `OwnTimes` converts one that quotes.
-pub fn in_zone(text: &str, zone: &TimeZone) -> String {
-    let words = text.split(' ').map(|word| {
-        let utc = word.trim_end_matches([':', ',', ';', ')', '\n']);
-        match utc.parse::<Timestamp>() {
-            Ok(at) if utc.ends_with('Z') => word.replacen(utc, &zoned(at, zone), 1),
-            _ => word.to_owned(),
-        }
-    });
-    words.collect::<Vec<_>>().join(" ")
+/// Returns the sentence of a message, with our times in this zone. The app's text stays as it is.
+pub fn in_zone(message: &Message, zone: &TimeZone) -> String {
+    message.sentence_with(|at| zoned(at, zone))
 }
 
 /// Formats a time so that [`parse_time`] reads it.
@@ -151,11 +145,13 @@ mod tests {
     }
 
     #[test]
-    fn times_in_messages_get_a_named_zone_and_those_in_commands_stay() {
-        let message = "a at 2026-12-16T19:00:30Z: --tick 2026-12-17T03:00+08:00";
+    fn times_in_messages_get_a_named_zone_and_those_of_the_app_stay() {
+        let at: Timestamp = "2026-12-16T19:00:30Z".parse().unwrap();
+        let message =
+            cabloy_crds::message!["a at ", at].quoting("locked since 2026-12-16T19:00:30Z");
         assert_eq!(
-            in_zone(message, &zone()),
-            "a at 2026-12-17 03:00:30 Asia/Shanghai: --tick 2026-12-17T03:00+08:00"
+            in_zone(&message, &zone()),
+            "a at 2026-12-17 03:00:30 Asia/Shanghai: locked since 2026-12-16T19:00:30Z"
         );
     }
 

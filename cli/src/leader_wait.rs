@@ -43,6 +43,7 @@ pub async fn read_with_leader(cluster: &Cluster, schedule: &str) -> Result<App, 
 /// An outage is no failure: the request stays, so a script that repeats the command would make a second one.
 pub async fn warn_if_operator_is_down(cluster: &Cluster) {
     if let Some(outage) = cluster.operator_outage().await {
-        eprintln!("warning: {}", terminal::sanitize(&outage.message));
+        let message = outage.message.written_for(&cluster.place(""));
+        eprintln!("warning: {}", terminal::sanitize(&message));
     }
 }

@@ -15,6 +15,8 @@ mod lookup;
 mod manifest;
 mod model;
 mod next_command;
+#[cfg(test)]
+mod pasted_commands;
 mod signals;
 mod spec_diff;
 mod suspension;

@@ -9,7 +9,6 @@ pub mod jobs;
 pub mod log_cursor;
 pub mod open_log;
 pub mod open_runs;
-pub mod own_times;
 pub mod pod;
 pub mod problems;
 pub mod queue_cells;

@@ -5,12 +5,17 @@
 //! for its symptoms. The operator stores the result in the status. `cabloy` adds what it learns from the agents, and
 //! calls the same function. This module does no I/O.
 
+pub mod reported;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::message;
+use crate::model::message::Message;
 use crate::model::problem::{Advice, ConditionType, Layer, ProblemKind, Severity, Trait};
+use crate::model::remedy::{Place, Remedy};
 use crate::model::task_id::TaskId;
 use crate::reports::agent_status::{AgentStatus, ElectionStatus, Problem};
 use crate::texts::{Texts, fill};
@@ -24,7 +29,8 @@ pub struct Finding {
     /// Kind of the problem, such as `AppUnhealthy`.
     pub reason: String,
     /// Description of the problem.
-    pub message: String,
+    #[serde(flatten)]
+    pub message: Message,
     /// Schedule or startup task that has the problem.
     pub task: Option<String>,
     /// Pod whose status in Kubernetes the message quotes.
@@ -41,7 +47,7 @@ pub struct Finding {
 
 impl Finding {
     /// Creates a problem of the whole app.
-    pub fn new(kind: ProblemKind, message: impl Into<String>) -> Self {
+    pub fn new(kind: ProblemKind, message: impl Into<Message>) -> Self {
         Self {
             reason: kind.to_string(),
             message: message.into(),
@@ -50,10 +56,33 @@ impl Finding {
     }
 
     /// Creates a problem of a schedule or startup task.
-    pub fn of_task(kind: ProblemKind, task: &str, message: impl Into<String>) -> Self {
+    pub fn of_task(kind: ProblemKind, task: &str, message: impl Into<Message>) -> Self {
         Self {
             task: Some(task.to_owned()),
             ..Self::new(kind, message)
+        }
+    }
+
+    /// Creates a problem whose message begins with what Kubernetes says about a pod.
+    pub fn of_pod(kind: ProblemKind, pod: &str, message: impl Into<Message>) -> Self {
+        Self {
+            pod: Some(pod.to_owned()),
+            ..Self::new(kind, message)
+        }
+    }
+
+    /// Returns the finding with its commands in the message, for `kubectl` and scripts.
+    #[must_use]
+    pub fn written_for(self, place: &Place) -> Self {
+        let first = self.message.suggestions().first();
+        let command = match (&self.pod, first) {
+            (Some(_), Some(suggestion)) => suggestion.remedy.command(place),
+            _ => self.command,
+        };
+        Self {
+            command,
+            message: self.message.written_for(place),
+            ..self
         }
     }
 
@@ -77,21 +106,21 @@ impl Finding {
 
     /// Returns the message, with the symptoms that it stands for.
     #[must_use]
-    pub fn text(&self, texts: &Texts) -> String {
+    pub fn text(&self, texts: &Texts) -> Message {
         match self.stopped_schedules {
             Some(count) => {
                 let sentence = texts.stops_schedules[usize::from(count != 1)];
-                format!("{}{}", self.message, fill(sentence, &[&count]))
+                self.message.clone().then(fill(sentence, &[&count]))
             }
             None => self.message.clone(),
         }
     }
 
-    /// Returns the arguments with which `cabloy` prints the log of the failed run.
+    /// Returns the remedy that prints the log of the failed run.
     #[must_use]
-    pub fn log_arguments(&self) -> Option<String> {
-        match (self.kind().advice(), &self.task) {
-            (Advice::RunLog, Some(task)) => Some(log_arguments(task)),
+    pub fn run_log(&self) -> Option<Remedy> {
+        match (self.kind().advice(), self.task.clone()) {
+            (Advice::RunLog, Some(task)) => Some(Remedy::RunLog { task }),
             _ => None,
         }
     }
@@ -105,15 +134,9 @@ impl From<&Problem> for Finding {
         Self {
             task: TaskId::from_path(path).map(|task| task.to_string()),
             path: Some(path.clone()),
-            ..Self::new(problem.reason, format!("{path}: {}", problem.message))
+            ..Self::new(problem.reason, message!["{path}: ", &problem.message])
         }
     }
-}
-
-/// Returns the arguments with which `cabloy` prints the log of the last failed run of a schedule or startup task.
-#[must_use]
-pub fn log_arguments(task: &str) -> String {
-    format!("logs {} --failed", crate::syntax::shell::quoted(task))
 }
 
 /// Returns the findings in the order in which a person should read them, each symptom marked with its cause.
@@ -299,7 +322,9 @@ mod tests {
     }
 
     fn lines(findings: &[Finding]) -> Vec<String> {
-        shown(findings).map(|finding| finding.text(&EN)).collect()
+        shown(findings)
+            .map(|finding| finding.text(&EN).to_string())
+            .collect()
     }
 
     #[test]
@@ -387,7 +412,7 @@ mod tests {
             let mut agent = agent(&[true, true, false], None);
             agent.election.as_mut().unwrap().masters[0].problem = Some(Problem {
                 reason,
-                message: String::new(),
+                message: "".into(),
                 path: None,
             });
             let findings = diagnosed(&[NoLeader, AppUnhealthy, Unreachable], &agent);
@@ -503,14 +528,10 @@ mod tests {
 
     #[test]
     fn only_a_failed_run_of_a_task_has_a_log_to_read() {
-        let arguments = |kind, task| Finding::of_task(kind, task, "").log_arguments();
-        assert_eq!(arguments(TickFailed, "pay").unwrap(), "logs pay --failed");
-        assert_eq!(
-            arguments(TickFailed, "app/shop.a b").unwrap(),
-            "logs 'app/shop.a b' --failed"
-        );
-        assert_eq!(arguments(TickOverdue, "pay"), None);
-        assert_eq!(Finding::new(TickFailed, "").log_arguments(), None);
+        let log = |kind| Finding::of_task(kind, "pay", "").run_log();
+        assert_eq!(log(TickFailed), Some(Remedy::RunLog { task: "pay".into() }));
+        assert_eq!(log(TickOverdue), None);
+        assert_eq!(Finding::new(TickFailed, "").run_log(), None);
     }
 
     #[test]

@@ -19,13 +19,13 @@ pub mod texts;
 
 pub use files::{agent_config, format, master_sets};
 pub use model::{
-    adoption, agent_version, condition, enums, failed_ticks, finished_run, lost_pod, names,
-    native_requests, object_names, page, problem, redis_client, redis_edit, request, retry,
-    role_contents, role_move, suspension, switchover, task_id,
+    adoption, agent_token, agent_version, condition, enums, failed_ticks, finished_run, lost_pod,
+    message, names, native_requests, object_names, page, problem, redis_client, redis_edit, remedy,
+    request, retry, role_contents, role_move, suspension, switchover, task_id,
 };
 pub use reports::{
-    activity, agent_status, history, job_causes, job_report, lists, queue_report, redis_load,
-    termination,
+    activity, agent_status, history, job_causes, job_report, lists, queue_report, redaction,
+    redis_load, termination,
 };
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};

@@ -9,6 +9,7 @@ pub mod job_report;
 mod last_release;
 pub mod lists;
 pub mod queue_report;
+pub mod redaction;
 pub mod redis_load;
 pub mod termination;
 

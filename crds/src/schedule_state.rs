@@ -15,10 +15,17 @@ pub use self::overdue::{STORED_AGE, TOLERANCE, is_ahead};
 use self::overdue::{overdue, timing_problem};
 pub use self::slow_runs::describe_slow_startup;
 use self::slow_runs::slow_run;
+use crate::message;
+use crate::model::failed_ticks::FailedTicks;
 use crate::model::lost_pod::LostPod;
+use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
+use crate::model::remedy::Remedy;
 use crate::model::task_id::is_native;
 use crate::reports::agent_status::{FinishedRun, MAX_RESULTS, ScheduleStatus, Verdict};
+
+/// Purpose of the remedy for a failed run.
+const RUN_AGAIN: &str = "run it again";
 
 /// State of a schedule, as people see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -91,22 +98,11 @@ pub struct Evaluation {
     /// Kind of the problem. `None` if the schedule needs no attention.
     pub problem: Option<ProblemKind>,
     /// Description of the problem, or of a retry.
-    pub message: String,
+    pub message: Message,
     /// Tick that was missed or has failed. A manual run has none.
     pub tick: Option<Timestamp>,
     /// Pod of a silent run.
     pub lost_pod: Option<LostPod>,
-}
-
-/// The app that the commands in a piece of advice act on.
-#[derive(Clone, Copy, Debug)]
-pub enum Place<'a> {
-    /// An app on Kubernetes, with its namespace and name. The commands select it.
-    App(&'a str, &'a str),
-    /// An app in this namespace that the reader has selected already.
-    Namespace(&'a str),
-    /// An app outside Kubernetes, which has no pods to delete.
-    Local,
 }
 
 impl Evaluation {
@@ -116,16 +112,16 @@ impl Evaluation {
         Self {
             health,
             problem: None,
-            message: String::new(),
+            message: Message::default(),
             tick: None,
             lost_pod: None,
         }
     }
 
-    fn problem(health: Health, kind: ProblemKind, message: String) -> Self {
+    fn problem(health: Health, kind: ProblemKind, message: impl Into<Message>) -> Self {
         Self {
             problem: Some(kind),
-            message,
+            message: message.into(),
             ..Self::plain(health)
         }
     }
@@ -134,38 +130,6 @@ impl Evaluation {
     #[must_use]
     pub fn needs_attention(&self) -> bool {
         self.problem.is_some()
-    }
-
-    /// Returns the message, with the command that solves the problem.
-    #[must_use]
-    pub fn advice(&self, name: &str, place: Place<'_>) -> String {
-        let message = &self.message;
-        let name = crate::shell::quoted(name);
-        let options = match place {
-            Place::App(namespace, app) => format!(" --namespace {namespace} --app {app}"),
-            Place::Namespace(_) | Place::Local => String::new(),
-        };
-        match (self.problem, self.tick) {
-            (Some(ProblemKind::TicksMissed), Some(tick)) => {
-                format!("{message}; run it with: cabloy run {name} --tick={tick}{options}")
-            }
-            (Some(ProblemKind::RunSilent), _) => match (place, &self.lost_pod) {
-                (Place::Local, _) => {
-                    format!("{message}; if its work has stopped, run: cabloy cancel {name}")
-                }
-                (Place::App(namespace, _) | Place::Namespace(namespace), Some(pod)) => {
-                    format!("{message}; {}", pod.advice(namespace))
-                }
-                (_, None) => message.clone(),
-            },
-            (Some(ProblemKind::RunSlow), _) => {
-                format!("{message}; if it hangs, run: cabloy cancel {name}{options}")
-            }
-            (Some(ProblemKind::ClockAhead), _) => {
-                format!("{message}; when the clock is right, run: cabloy rewind{options}")
-            }
-            _ => message.clone(),
-        }
     }
 }
 
@@ -244,14 +208,25 @@ pub fn evaluate_report(report: &ScheduleStatus, now: Timestamp) -> Evaluation {
     evaluate_with_report(&report.name, report, now)
 }
 
-/// Describes an attempt whose agent has stopped sending heartbeats.
+/// Describes an attempt of a task whose agent has stopped sending heartbeats.
 #[must_use]
-pub fn describe_silence(pod: Option<&LostPod>, deadline: Option<Timestamp>) -> String {
-    let pod = pod.map_or_else(|| "its pod".to_owned(), ToString::to_string);
-    let until = deadline.map_or_else(|| "its deadline".to_owned(), |time| format!("{time:.0}"));
-    format!(
-        "the agent in {pod} has sent no heartbeat for 30 s, and the run stays open until {until}"
-    )
+pub fn describe_silence(task: &str, pod: Option<&LostPod>, deadline: Option<Timestamp>) -> Message {
+    let name = pod.map_or_else(|| "its pod".to_owned(), ToString::to_string);
+    let until = deadline.map_or_else(|| "its deadline".into(), Message::second);
+    let message = message![
+        "the agent in {name} has sent no heartbeat for 30 s, and the run stays open until ",
+        until
+    ]
+    .suggesting(
+        "if its work has stopped",
+        Remedy::Abandon {
+            task: task.to_owned(),
+        },
+    );
+    match pod {
+        Some(pod) => pod.suggest_deletion(message),
+        None => message,
+    }
 }
 
 fn not_reported(name: &str) -> Evaluation {
@@ -282,8 +257,8 @@ fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> Evaluation {
 fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> Evaluation {
     if let Some(run) = report.runs.iter().find(|run| run.silent) {
         let lost_pod = run.lost_pod();
-        let silence = describe_silence(lost_pod.as_ref(), run.deadline);
-        let message = format!("{name} at {}: {silence}", run.tick);
+        let silence = describe_silence(name, lost_pod.as_ref(), run.deadline);
+        let message = message!["{name} at ", run.tick, ": ", silence];
         return Evaluation {
             lost_pod,
             ..Evaluation::problem(Health::Unknown, ProblemKind::RunSilent, message)
@@ -305,7 +280,15 @@ fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> 
         return evaluation;
     }
     if let Some(tick) = missed_tick(report).filter(|tick| *tick <= now) {
-        let message = format!("{name} missed its tick of {tick}: no agent could start it in time");
+        let message = message![
+            "{name} missed its tick of ",
+            tick,
+            ": no agent could start it in time"
+        ]
+        .suggesting(
+            "run it now",
+            Remedy::repeat(name, &report.failed_ticks, Some(tick)),
+        );
         return Evaluation {
             tick: Some(tick),
             ..Evaluation::problem(Health::Missed, ProblemKind::TicksMissed, message)
@@ -323,7 +306,7 @@ fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
     let is_open = report.running.is_some() || !report.runs.is_empty();
     match (report.last_result(), &report.retry) {
         (Some(last), _) if last.has_failed() && Some(last.at) > report.dismissed => {
-            failed(name, last)
+            failed(name, last, &report.failed_ticks)
         }
         _ if report.ended => Evaluation::plain(Health::Ended),
         _ if report.next.is_none() => {
@@ -342,10 +325,12 @@ fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
             ..Evaluation::plain(Health::Running)
         },
         (_, None) if let Some(range) = report.failed_ticks.latest_unsuperseded() => {
-            let message = format!(
-                "{name} at {} failed or was missed, and has not run again",
-                range.last
-            );
+            let message = message![
+                "{name} at ",
+                range.last,
+                " failed or was missed, and has not run again"
+            ]
+            .suggesting(RUN_AGAIN, Remedy::repeat(name, &report.failed_ticks, None));
             Evaluation {
                 tick: range.trigger.is_none().then_some(range.last),
                 ..Evaluation::problem(Health::Failed, ProblemKind::TickFailed, message)
@@ -372,12 +357,16 @@ fn stopped(name: &str, report: &ScheduleStatus) -> Option<Evaluation> {
     }
 
     let last = report.results.iter().find(|run| run.has_failed());
-    let cause = last.map(|run| format!(" ({} at {}: {})", run.reason, run.tick, run.message));
-    let message = format!(
-        "{name} is paused after a failure{}, because pauseOnFailure is set; edit or \
-         trigger the schedule to resume it",
-        cause.unwrap_or_default()
-    );
+    let cause =
+        last.map(|run| message![" (", &run.reason, " at ", run.tick, ": ", &run.message, ")"]);
+    // A backfill of one past tick would not end the pause.
+    let remedy = Remedy::repeat(name, &report.failed_ticks, None);
+    let message = message![
+        "{name} is paused after a failure",
+        cause.unwrap_or_default(),
+        ", because pauseOnFailure is set"
+    ]
+    .suggesting("an edit or a manual run ends the pause", remedy);
     let kind = ProblemKind::SchedulePaused;
     Some(Evaluation::problem(Health::Paused, kind, message))
 }
@@ -397,12 +386,13 @@ fn missed_tick(report: &ScheduleStatus) -> Option<Timestamp> {
 }
 
 /// Evaluates a schedule whose last run did not succeed.
-fn failed(name: &str, last: &FinishedRun) -> Evaluation {
+fn failed(name: &str, last: &FinishedRun, failed_ticks: &FailedTicks) -> Evaluation {
     let (health, kind) = match last.verdict {
         Verdict::Unknown => (Health::Unknown, ProblemKind::TickUnknown),
         _ => (Health::Failed, ProblemKind::TickFailed),
     };
-    let message = format!("{name} at {}: {}: {}", last.tick, last.reason, last.message);
+    let message = message!["{name} at ", last.tick, ": ", last.failure()]
+        .suggesting(RUN_AGAIN, Remedy::after_failure(name, failed_ticks, last));
     Evaluation {
         // A native schedule cannot run a past tick.
         tick: (last.trigger.is_none() && !is_native(name)).then_some(last.tick),

@@ -24,6 +24,7 @@ use cabloy_crds::agent_status::{AwaitedPod, Verdict};
 use cabloy_crds::finished_run::FinishedRun;
 use cabloy_crds::is_default;
 use cabloy_crds::lost_pod::LostPod;
+use cabloy_crds::message::Message;
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -325,7 +326,7 @@ impl Run {
         FinishedRun {
             verdict: Verdict::Cancelled,
             reason,
-            message: message.into(),
+            message,
             attempts,
             ..FinishedRun::done(now)
         }
@@ -675,7 +676,8 @@ fn outcome(result: &RunResult) -> Outcome {
             OutcomeKind::Failed
         },
         reason: UNREADABLE_RESULT.to_owned(),
-        message: error.to_string().into(),
+        // The parser quotes what it cannot read.
+        message: Message::quote(error.to_string()).filtered(200),
         retry_after_ms: None,
         at: Timestamp::UNIX_EPOCH,
         output: None,

@@ -38,6 +38,7 @@ use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_crds::digest;
 use cabloy_crds::enums::Overlap;
 use cabloy_crds::history::Row;
+use cabloy_crds::message::Message;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 use litemap::LiteMap;
@@ -436,7 +437,7 @@ impl ActiveSchedule {
             if summary.is_cancelled()
                 && let Some(request) = open.cancel_request(&self.schedule)
             {
-                summary.message = request.message();
+                summary.message = request.message().into();
             }
             let result = self.record_result(run_key, summary, &open);
             self.rows
@@ -494,7 +495,8 @@ impl ActiveSchedule {
         self.state.add(FinishedRun {
             verdict: Verdict::Unknown,
             reason: "UnreadableState".to_owned(),
-            message: format!("its saved state cannot be read, so it starts again: {error}"),
+            message: Message::from("its saved state cannot be read, so it starts again")
+                .quoting(&error.to_string()),
             attempts: 0,
             ..FinishedRun::done(now)
         });

@@ -12,6 +12,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::agent_token::{AgentToken, TOKEN_HEADER};
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::problem::Source;
 use cabloy_crds::switchover::{Delay, SwitchoverProgress};
@@ -20,13 +22,16 @@ use cabloy_crds::{
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::CLUSTER_LABEL,
 };
-use cabloy_plan::{AgentPod, PollResult};
+use cabloy_plan::{AgentPod, PollResult, StoredCluster};
 use futures::StreamExt as _;
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
 use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::Pod;
-use kube::{ResourceExt as _, runtime::reflector::Store};
+use kube::{
+    ResourceExt as _,
+    runtime::reflector::{ObjectRef, Store},
+};
 use parking_lot::Mutex;
 use rand::RngExt as _;
 use tokio::{
@@ -101,7 +106,12 @@ impl AgentPoller {
     }
 
     /// Polls the agents of all these pods at once.
-    pub async fn poll_now(&self, pods: &[AgentPod]) -> BTreeMap<String, PollResult> {
+    pub async fn poll_now(
+        &self,
+        pods: &[AgentPod],
+        file: Option<&AgentFile>,
+    ) -> BTreeMap<String, PollResult> {
+        let token = file.and_then(|file| file.agent_token.as_ref());
         let polls: Vec<_> = pods
             .iter()
             .filter_map(|pod| {
@@ -114,7 +124,7 @@ impl AgentPoller {
             .collect();
         let polls = polls.into_iter().map(|(uid, address, span)| {
             async move {
-                let result = match poll(address).await {
+                let result = match poll(address, token).await {
                     Ok(status) => PollResult::Answered(Arc::new(status)),
                     Err(error) => {
                         if logging::is_new((&uid, &error)) {
@@ -140,6 +150,7 @@ impl AgentPoller {
     pub async fn run(
         self,
         pods: Store<Pod>,
+        resources: Store<StoredCluster>,
         on_change: impl Fn(&str, &str) + Send + Sync + 'static,
     ) {
         let on_change = Arc::new(on_change);
@@ -189,8 +200,9 @@ impl AgentPoller {
                 let agents = self.clone();
                 let on_change = on_change.clone();
                 let span = poll_span(&target);
+                let token = token_of(&target, &resources);
                 let task = async move {
-                    let answer = poll(target.address).await;
+                    let answer = poll(target.address, token.as_ref()).await;
                     let jitter = rand::rng().random_range(0.8..1.2);
                     let now = Instant::now();
                     let has_changed = agents.queue.lock().record(&target, answer, now, jitter);
@@ -203,6 +215,13 @@ impl AgentPoller {
             }
         }
     }
+}
+
+/// Returns the token in the status of the pod's resource. So even the first poll after a restart has it.
+fn token_of(target: &Target, resources: &Store<StoredCluster>) -> Option<AgentToken> {
+    let (namespace, cluster) = &target.cluster;
+    let resource = resources.get(&ObjectRef::new(cluster).within(namespace))?;
+    resource.status.as_ref()?.agent_token.clone()
 }
 
 fn poll_span(target: &Target) -> Span {
@@ -263,8 +282,8 @@ enum PollError {
     Json(#[from] serde_json::Error),
 }
 
-async fn poll(address: SocketAddr) -> Result<AgentStatus, String> {
-    let status = Box::pin(read_status(address)).await?;
+async fn poll(address: SocketAddr, token: Option<&AgentToken>) -> Result<AgentStatus, String> {
+    let status = Box::pin(read_status(address, token)).await?;
     summary(status).map_err(|error| error.to_string())
 }
 
@@ -272,22 +291,27 @@ async fn poll(address: SocketAddr) -> Result<AgentStatus, String> {
 ///
 /// # Errors
 /// Returns a message if the agent does not answer in time.
-pub async fn read_status(address: SocketAddr) -> Result<AgentStatus, String> {
-    match tokio::time::timeout(POLL_TIMEOUT, fetch(address)).await {
+pub async fn read_status(
+    address: SocketAddr,
+    token: Option<&AgentToken>,
+) -> Result<AgentStatus, String> {
+    match tokio::time::timeout(POLL_TIMEOUT, fetch(address, token)).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer within {} s", POLL_TIMEOUT.as_secs())),
     }
 }
 
-async fn fetch(address: SocketAddr) -> Result<AgentStatus, PollError> {
+async fn fetch(address: SocketAddr, token: Option<&AgentToken>) -> Result<AgentStatus, PollError> {
     let stream = TcpStream::connect(address)
         .await
         .map_err(PollError::Connect)?;
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let request = Request::get("/status")
-        .header("host", address.to_string())
-        .body(Empty::<Bytes>::new())?;
+    let mut request = Request::get("/status").header("host", address.to_string());
+    if let Some(token) = token {
+        request = request.header(TOKEN_HEADER, token.expose());
+    }
+    let request = request.body(Empty::<Bytes>::new())?;
     let exchange = async move {
         let response = sender.send_request(request).await?;
         if response.status() != StatusCode::OK {
@@ -357,14 +381,14 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
     status
         .startups
         .iter_mut()
-        .for_each(|task| shorten(&mut task.message));
+        .for_each(|task| task.message = task.message.shortened(MAX_TEXT));
     // Failing schedules must not push out the other problems, which the operator learns only from this list.
     status
         .problems
         .sort_by_key(|problem| problem.reason.source() == Source::Schedule);
     status.problems.truncate(MAX_ITEMS);
     for problem in &mut status.problems {
-        shorten(&mut problem.message);
+        problem.message = problem.message.shortened(MAX_TEXT);
     }
     status.receivers.truncate(MAX_ITEMS);
     status
@@ -379,7 +403,7 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .connection_tests
         .values_mut()
         .filter_map(|test| test.error.as_mut())
-        .for_each(|error| shorten(&mut error.message));
+        .for_each(|error| error.message = error.message.shortened(MAX_TEXT));
     // Each failed job would start a reconciliation, which does not need them.
     status.queues_with_failures.clear();
     status.stalling_jobs.clear();
@@ -441,7 +465,7 @@ fn summarize_schedule(schedule: &mut ScheduleStatus) {
     results.truncate(MAX_RESULTS.min(cancelled + 1));
 
     for result in results {
-        shorten(&mut result.message);
+        result.message = result.message.shortened(MAX_TEXT);
         result.pod = None;
     }
 }
@@ -468,7 +492,7 @@ mod tests {
             backfill: None,
             verdict: Verdict::Done,
             reason: String::new(),
-            message: String::new(),
+            message: "".into(),
             attempts: 1,
             at: jiff::Timestamp::UNIX_EPOCH,
         };
@@ -537,7 +561,10 @@ mod tests {
         })
         .unwrap();
         let shortened = "库".repeat(MAX_TEXT / 3);
-        assert_eq!(kept.problems[0].message, shortened);
+        assert_eq!(
+            kept.problems[0].message,
+            "库".repeat(MAX_TEXT / 3 - 1) + "…"
+        );
         assert_eq!(kept.receivers[0].error, Some(shortened));
     }
 

@@ -26,6 +26,7 @@ mod waiting_deploys;
 
 use std::time::Duration;
 
+use cabloy_crds::agent_token::AgentToken;
 use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
 use cabloy_plan::{
     BuildError, ClusterRef, LiveWorkload, ObservedState, Prepared, ReadError, Requests,
@@ -175,6 +176,11 @@ async fn run_steps(
     }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
+    // The status has the token also if somebody has deleted the agents' file.
+    let known_token = before
+        .as_ref()
+        .and_then(|status| status.agent_token.clone());
+    observed.new_token = known_token.or_else(|| Some(AgentToken::from_random(rand::random())));
     let requests = Requests {
         annotations: resource.annotations(),
         accepted: &before.unwrap_or_default().accepted_requests,

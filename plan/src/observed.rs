@@ -6,6 +6,8 @@ use std::{
 };
 
 use cabloy_crds::adoption::ClientsReport;
+use cabloy_crds::agent_token::AgentToken;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::RoleConnection;
 use cabloy_crds::resource::WorkloadKind;
@@ -102,6 +104,8 @@ pub struct ObservedState {
     pub config_maps: BTreeMap<String, ConfigMap>,
     /// The agents' current configuration.
     pub agent_file: Option<AgentFile>,
+    /// Token for a file that has none yet. Only the operator draws one.
+    pub new_token: Option<AgentToken>,
     /// Resource version of the `ConfigMap` with the agents' configuration.
     pub agent_file_version: Option<String>,
     /// Time at which the state was read.
@@ -216,12 +220,12 @@ impl ObservedState {
 
     /// Returns the error of the app's health check, if the pod's agent reports it as a problem.
     #[must_use]
-    pub fn app_problem(&self, pod: &AgentPod) -> Option<&str> {
+    pub fn app_problem(&self, pod: &AgentPod) -> Option<&Message> {
         self.problem(pod, ProblemKind::AppUnhealthy)
     }
 
     /// Returns the message of a problem that the pod's agent reports.
-    pub(crate) fn problem(&self, pod: &AgentPod, kind: ProblemKind) -> Option<&str> {
+    pub(crate) fn problem(&self, pod: &AgentPod, kind: ProblemKind) -> Option<&Message> {
         if !pod.agent_runs {
             return None;
         }
@@ -230,7 +234,17 @@ impl ObservedState {
             .problems
             .iter()
             .find(|problem| problem.reason == kind)
-            .map(|problem| problem.message.as_str())
+            .map(|problem| &problem.message)
+    }
+
+    /// Returns the token of the agents' port. It never changes, so that no reader has an outdated one.
+    #[must_use]
+    pub fn agent_token(&self) -> Option<&AgentToken> {
+        let stored = self
+            .agent_file
+            .as_ref()
+            .and_then(|file| file.agent_token.as_ref());
+        stored.or(self.new_token.as_ref())
     }
 
     /// Returns the recorded incidents that have not expired.

@@ -5,6 +5,7 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
+use cabloy_crds::message::Message;
 use cabloy_crds::{
     lost_pod::LostPod,
     names::{AGENT_CONTAINER, AGENT_PORT},
@@ -57,9 +58,7 @@ pub struct AgentPod {
     /// Image of the agent, if the pod has one.
     pub agent_image: Option<String>,
     /// Why the pod does not work, if Kubernetes knows that.
-    pub fault: Option<String>,
-    /// Command of `kubectl` that `fault` ends with.
-    pub fault_command: Option<String>,
+    pub fault: Option<Message>,
     /// Whether the agent's container runs.
     pub agent_runs: bool,
     /// Whether the agent's container has ended and restarts. It then uses the pod's files, which may be old.
@@ -133,8 +132,7 @@ impl AgentPod {
             }),
             was_ready: status.is_some_and(was_ready),
             agent_image: agent.and_then(|agent| agent.image.clone()),
-            fault: fault.as_ref().map(ToString::to_string),
-            fault_command: fault.map(|fault| fault.command),
+            fault: fault.as_ref().map(pod_fault::PodFault::message),
             agent_runs,
             agent_restarts: !agent_runs && agent_state.and_then(last_end).is_some(),
             synced_config_hash: pod.annotations().get(CONFIG_SYNCED).cloned(),
@@ -164,8 +162,7 @@ impl AgentPod {
         (now.duration_since(at) < REPLACEMENT_TIME).then(|| Self {
             name: pod.name_any(),
             revision: revision(pod).to_owned(),
-            fault: fault.as_ref().map(ToString::to_string),
-            fault_command: fault.map(|fault| fault.command),
+            fault: fault.as_ref().map(pod_fault::PodFault::message),
             ..Self::default()
         })
     }

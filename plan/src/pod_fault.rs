@@ -5,12 +5,12 @@
 
 mod events;
 
-use std::fmt;
-
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message::{Message, Suggestion};
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::object_names::{BOOT_VOLUME, CONFIG_VOLUME};
+use cabloy_crds::remedy::{LogLines, Place, Remedy};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, Pod, PodCondition, Volume,
@@ -64,10 +64,8 @@ pub struct PodFault {
     pub cause: String,
     /// The same cause for a view that shows the reason beside it.
     short_cause: String,
-    /// What the command shows, such as `its log`.
-    pub purpose: &'static str,
-    /// Command of `kubectl` that shows more.
-    pub command: String,
+    /// What shows more.
+    pub more: Suggestion,
 }
 
 impl PodFault {
@@ -77,8 +75,12 @@ impl PodFault {
             reason: reason.unwrap_or("NotReady").to_owned(),
             short_cause: cause.clone(),
             cause,
-            purpose: "more",
-            command: describe_command(&pod.name_any(), &pod.namespace().unwrap_or_default()),
+            more: Suggestion {
+                purpose: "more".to_owned(),
+                remedy: Remedy::DescribePod {
+                    pod: pod.name_any(),
+                },
+            },
         }
     }
 
@@ -96,15 +98,12 @@ impl PodFault {
     pub fn line(&self) -> String {
         format!("pod {}: {}", self.pod, self.short_cause)
     }
-}
 
-impl fmt::Display for PodFault {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            formatter,
-            "pod {}: {}; {}: {}",
-            self.pod, self.cause, self.purpose, self.command
-        )
+    /// Returns the fault with its reason and its remedy.
+    #[must_use]
+    pub fn message(&self) -> Message {
+        let Suggestion { purpose, remedy } = self.more.clone();
+        Message::from(format!("pod {}: {}", self.pod, self.cause)).suggesting(purpose, remedy)
     }
 }
 
@@ -134,7 +133,9 @@ pub fn find(
 /// Returns the fault that the status of the pod shows by itself, in one text.
 #[must_use]
 pub fn describe(pod: &Pod, now: Timestamp) -> Option<String> {
-    Some(find(pod, &[], None, now)?.to_string())
+    let message = find(pod, &[], None, now)?.message();
+    let place = Place::of_app(&pod.namespace().unwrap_or_default(), "");
+    Some(message.written_for(&place).to_string())
 }
 
 /// Returns whether the Events of a pod may explain its fault, or the end of a container after `since`.
@@ -409,14 +410,19 @@ fn container_fault(
     };
     if !is_sigkill(end) && !is_killed {
         // While a container does not run, kubelet serves its last log.
-        let previous = if is_running { " --previous" } else { "" };
-        fault.purpose = "its log";
-        fault.command = format!(
-            "kubectl logs {} --container {}{previous} --namespace {}",
-            pod.name_any(),
-            container.name,
-            pod.namespace().unwrap_or_default()
-        );
+        let lines = if is_running {
+            LogLines::Previous
+        } else {
+            LogLines::All
+        };
+        fault.more = Suggestion {
+            purpose: "its log".to_owned(),
+            remedy: Remedy::PodLog {
+                pod: pod.name_any(),
+                container: container.name.clone(),
+                lines,
+            },
+        };
     }
     Some(fault)
 }
@@ -550,12 +556,6 @@ fn subject(pod: &Pod, container: &ContainerStatus) -> String {
     } else {
         format!("container {}", container.name)
     }
-}
-
-/// Returns the command that shows the state and the Events of a pod.
-#[must_use]
-pub fn describe_command(pod: &str, namespace: &str) -> String {
-    format!("kubectl describe pod {pod} --namespace {namespace}")
 }
 
 fn false_condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {

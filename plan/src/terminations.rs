@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::termination::Termination;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodCondition};
@@ -12,9 +14,7 @@ use k8s_openapi::api::events::v1::Event;
 use kube_core::ResourceExt as _;
 
 use crate::pod::is_overdue;
-use crate::pod_fault::{
-    containers, dated_eviction, describe_command, describe_end, is_oom_kill, last_end,
-};
+use crate::pod_fault::{containers, dated_eviction, describe_end, is_oom_kill, last_end};
 use crate::pod_fields::app_container;
 
 /// Number of ends that the file keeps.
@@ -35,6 +35,7 @@ pub fn is_taint_eviction(condition: &PodCondition) -> bool {
 pub fn termination_of(pod: &Pod, events: &[Event], now: Timestamp) -> Option<Termination> {
     let (at, message) = lost_node(pod, now)
         .or_else(|| dated_eviction(pod))
+        .map(|(at, cause)| (at, cause.into()))
         .or_else(|| container_end(pod, events))?;
     Some(Termination {
         at,
@@ -58,7 +59,7 @@ pub fn last_exit(pod: &Pod, events: &[Event]) -> Option<Termination> {
         Some(Termination {
             at: end.finished_at.as_ref()?.0,
             pod: pod.name_any(),
-            message: describe_end(pod, container, end, events),
+            message: describe_end(pod, container, end, events).into(),
         })
     });
     exits.max()
@@ -81,7 +82,7 @@ fn lost_node(pod: &Pod, now: Timestamp) -> Option<(Timestamp, String)> {
     Some((at, format!("node {node} was lost")))
 }
 
-fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
+fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, Message)> {
     let app = app_container(pod)?;
     let status = pod.status.as_ref()?;
     let container = status
@@ -91,7 +92,7 @@ fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
         .find(|container| container.name == app.name)?;
     let end = last_end(container)?;
     let at = end.finished_at.as_ref()?.0;
-    let cause = describe_end(pod, container, end, events);
+    let cause = Message::from(describe_end(pod, container, end, events));
     if is_oom_kill(end) {
         return Some((at, cause));
     }
@@ -102,8 +103,8 @@ fn container_end(pod: &Pod, events: &[Event]) -> Option<(Timestamp, String)> {
     if is_planned || is_crash_loop(container, end, at) {
         return None;
     }
-    let command = describe_command(&pod.name_any(), &pod.namespace().unwrap_or_default());
-    Some((at, format!("{cause} [more: {command}]")))
+    let pod = pod.name_any();
+    Some((at, cause.suggesting("more", Remedy::DescribePod { pod })))
 }
 
 fn is_crash_loop(
@@ -137,7 +138,7 @@ mod tests {
         let end = |second| Termination {
             at: Timestamp::from_second(second).unwrap(),
             pod: "web-0".into(),
-            message: String::new(),
+            message: "".into(),
         };
         assert_eq!(most_recent(&[end(1), end(2)], &[end(2)]), [end(1), end(2)]);
         let full: Vec<_> = (1..=20).map(end).collect();

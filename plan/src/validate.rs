@@ -29,6 +29,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::remedy::Place;
 use cabloy_crds::{
     agent_config,
     duration::Duration,
@@ -73,6 +74,12 @@ pub struct ClusterRef {
 }
 
 impl ClusterRef {
+    /// Returns where a reader of the resource runs the commands in its messages.
+    #[must_use]
+    pub fn place(&self) -> Place {
+        Place::of_app(&self.namespace, &self.name)
+    }
+
     /// Returns the identity of the resource with this metadata.
     #[must_use]
     pub fn of(metadata: &ObjectMeta) -> Self {

@@ -34,6 +34,12 @@ pub struct WorkloadRef {
 }
 
 impl WorkloadRef {
+    /// Returns its name for `kubectl`, such as `deployment/web`.
+    #[must_use]
+    pub fn in_kubectl(&self) -> String {
+        format!("{}/{}", self.kind.as_str().to_lowercase(), self.name)
+    }
+
     /// Returns the API group, version and plural for requests about this kind of workload.
     #[must_use]
     pub fn api_resource(&self) -> ApiResource {

@@ -5,7 +5,7 @@
 
 use crate::app::trace_context::Context;
 use cabloy_crds::agent_config::Target;
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message::Message;
 use cabloy_crds::task_id::TaskId;
 pub(crate) use cabloy_engine::runs::CONNECTION_BROKE;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
@@ -107,7 +107,7 @@ impl CallResult {
 }
 
 /// Returns the outcome of an attempt that the target has not received. The next attempt follows soon.
-pub(crate) fn not_started(reason: &str, message: &str) -> Outcome {
+pub(crate) fn not_started(reason: &str, message: impl Into<Message>) -> Outcome {
     let pause = u64::try_from(NOT_REACHED_PAUSE.as_millis()).ok();
     Outcome {
         retry_after_ms: pause,
@@ -116,11 +116,11 @@ pub(crate) fn not_started(reason: &str, message: &str) -> Outcome {
 }
 
 /// Returns an outcome with the current time.
-pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Outcome {
+pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: impl Into<Message>) -> Outcome {
     Outcome {
         kind,
         reason: reason.to_owned(),
-        message: shortened(message),
+        message: shortened(&message.into()),
         retry_after_ms: None,
         at: Timestamp::now(),
         output: None,
@@ -128,6 +128,6 @@ pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: &str) -> Out
 }
 
 /// Returns the start of a message that may quote the app or Redis.
-pub(super) fn shortened(message: &str) -> ForeignText<500> {
-    ForeignText::with_limit(message, MESSAGE_LIMIT)
+pub(super) fn shortened(message: &Message) -> Message {
+    message.filtered(MESSAGE_LIMIT)
 }

@@ -87,7 +87,7 @@ fn next_status(
             (
                 AppStatus {
                     healthy,
-                    message: Some(message),
+                    message: Some(message.into()),
                     failure: Some(failure),
                     was_healthy: status.was_healthy,
                     port: None,

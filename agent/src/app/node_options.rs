@@ -2,6 +2,8 @@
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use serde::Deserialize;
 
@@ -61,10 +63,11 @@ impl NodeOptions {
         let flags = ForeignText::<300>::line(&lost.join(" "));
         Some(Problem {
             reason: ProblemKind::NodeOptionsOverridden,
-            message: format!(
-                "the operator replaces NODE_OPTIONS of envFrom, so the app runs without {flags}: \
-                 write that in workloads[].nodeOptions"
-            ),
+            message: message![
+                "the operator replaces NODE_OPTIONS of envFrom, so the app runs without ",
+                Message::quote(flags),
+                ": write that in workloads[].nodeOptions"
+            ],
             path: None,
         })
     }

@@ -184,7 +184,7 @@ impl Processes {
     pub(crate) fn problem(&self) -> Option<Problem> {
         self.has_dropped_report().then(|| Problem {
             reason: ProblemKind::NotWatched,
-            message: format!("the startups of a process are not watched: {TOO_LONG}"),
+            message: format!("the startups of a process are not watched: {TOO_LONG}").into(),
             path: None,
         })
     }

@@ -6,6 +6,8 @@
 use std::time::Duration;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::request_path;
 use cabloy_crds::retry::granted_delay_ms;
@@ -131,7 +133,7 @@ pub fn interpret_response(
     let after = retry_after(headers, now);
     let outcome = |kind: OutcomeKind, reason: &str| {
         let message = if kind == OutcomeKind::Done {
-            String::new()
+            Message::default()
         } else {
             failure_message(response, location.as_deref())
         };
@@ -146,7 +148,7 @@ pub fn interpret_response(
             output: None,
         }
     };
-    let explained = |kind, reason, message: String| {
+    let explained = |kind, reason, message: Message| {
         ResponseAction::Finished(Outcome {
             message: shortened(&message),
             ..outcome(kind, reason)
@@ -168,10 +170,10 @@ pub fn interpret_response(
                 location,
                 after: poll_delay,
             },
-            None => unclear(format!(
-                "the app accepts the run, but its Location {location:?} is no HTTP address \
-                 that the agent can poll"
-            )),
+            None => unclear(
+                Message::from("the app accepts the run, but its Location is no HTTP address that the agent can poll")
+                    .quoting(&format!("{location:?}")),
+            ),
         },
         (202, None) if is_poll => ResponseAction::InProgress(poll_delay),
         (200..=299, _) => match code(framework, response) {
@@ -179,12 +181,9 @@ pub fn interpret_response(
             Code::Failure(code) => explained(
                 OutcomeKind::Failed,
                 "AppFailed",
-                format!("the app answers code {code}: {}", text(body)),
+                code_message(&code.to_string()).quoting(&text(body)),
             ),
-            Code::Unreadable => unclear(format!(
-                "the code of the answer cannot be read: {}",
-                text(body)
-            )),
+            Code::Unreadable => unclear(Message::from("the code of the answer cannot be read").quoting(&text(body))),
         },
         (303, _) if is_poll => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
         // The app does not know the path, so it has passed the work on.
@@ -192,9 +191,7 @@ pub fn interpret_response(
             ResponseAction::Finished(outcome(OutcomeKind::Done, ""))
         }
         // These concern the address of the poll, not the route of the schedule.
-        (404 | 410, _) if is_poll => unclear(format!(
-            "the app accepted the run, but answers the poll of {path} with {status}"
-        )),
+        (404 | 410, _) if is_poll => unclear(message!["the app accepted the run, but answers its poll with {status}"].quoting(path)),
         (404, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, NOT_IN_THIS_VERSION)),
         (409, _) if request != RequestKind::Plain || **body == *IN_PROGRESS => {
             ResponseAction::InProgress(poll_delay)
@@ -212,28 +209,36 @@ pub fn interpret_response(
     }
 }
 
+/// A number is a status code. Any other code is text of the app.
+fn code_message(code: &str) -> Message {
+    match code.parse::<i32>() {
+        Ok(number) => message!["the app answers code {number}"],
+        Err(_) => message!["the app answers code ", Message::quote(code)],
+    }
+}
+
 /// Returns the message for a response that reports no success.
-fn failure_message(response: &Response, location: Option<&str>) -> String {
+fn failure_message(response: &Response, location: Option<&str>) -> Message {
     let status = response.status;
     let body = &response.body.start;
     if status.is_redirection()
         && let Some(location) = location
     {
-        return format!("{status}: to {location}");
+        return message!["{status}"].quoting(&format!("to {location}"));
     }
     if let Some(failures) = super::tenant_failures::describe(&response.headers, body) {
-        return one_line(&failures);
+        return failures;
     }
 
     // Error pages begin with their status, which the message should have only once.
     let text = text(body);
     // Express and Koa hide the exception in production, and answer with the name of the status.
     if Some(text.trim_start_matches("Error ")) == status.canonical_reason() {
-        return status.to_string();
+        return message!["{status}"];
     }
     let status = status.to_string();
     let text = text.strip_prefix(&status).unwrap_or(&text);
-    format!("{status}: {}", text.trim_start())
+    message!["{status}"].quoting(text.trim_start())
 }
 
 /// Interprets the response to a query. Returns `None` if it says nothing about the run. A failure counts only if it
@@ -586,8 +591,11 @@ mod tests {
 
     #[test]
     fn long_messages_are_cut_between_characters() {
-        assert_eq!(shortened(&"ü".repeat(300)).chars().count(), MESSAGE_LIMIT);
-        assert_eq!(shortened("short"), "short");
+        assert_eq!(
+            shortened(&Message::quote("ü".repeat(300))).chars().count(),
+            MESSAGE_LIMIT
+        );
+        assert_eq!(shortened(&"short".into()), "short");
     }
 
     #[test]

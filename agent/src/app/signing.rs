@@ -155,7 +155,7 @@ impl PartialEq for SigningKeys {
 fn problem(reason: ProblemKind, message: String, file: &Path) -> Problem {
     Problem {
         reason,
-        message,
+        message: message.into(),
         path: Some(file.display().to_string()),
     }
 }

@@ -3,6 +3,9 @@
 //! The client library runs one part for each tenant, and lists all of them in its response. That is too long for a
 //! message, so the summary reads: "3 of 100 tenants failed: a, b: down; c: locked".
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::one_line::one_line;
 use http::HeaderMap;
 use serde::Deserialize;
 
@@ -24,15 +27,14 @@ struct Failed {
 }
 
 /// Returns the summary if the response reports several parts and at least one of them has failed.
-pub(super) fn describe(headers: &HeaderMap, body: &[u8]) -> Option<String> {
+pub(super) fn describe(headers: &HeaderMap, body: &[u8]) -> Option<Message> {
     let Ok(Parts { mut failed, done }) = serde_json::from_slice(body) else {
         // The body may be cut. The header still has the counts.
         let (failed, all) = headers.get(PARTS_FAILED)?.to_str().ok()?.split_once('/')?;
+        let [failed, all] = [failed.parse::<u32>().ok()?, all.parse().ok()?];
         let text = String::from_utf8_lossy(body);
-        return Some(format!(
-            "{failed} of {all} tenants failed: {}",
-            text.trim_start_matches(r#"{"message":""#)
-        ));
+        let errors = one_line(text.trim_start_matches(r#"{"message":""#));
+        return Some(message!["{failed} of {all} tenants failed"].quoting(&errors));
     };
     let all = failed.len() + done.len();
     if all <= 1 || failed.is_empty() {
@@ -46,11 +48,8 @@ pub(super) fn describe(headers: &HeaderMap, body: &[u8]) -> Option<String> {
         .chunk_by(|one, next| one.message == next.message)
         .map(describe_group)
         .collect();
-    let errors = groups.join("; ");
-    Some(format!(
-        "{} of {all} tenants failed: {errors}",
-        failed.len()
-    ))
+    let count = failed.len();
+    Some(message!["{count} of {all} tenants failed"].quoting(&one_line(&groups.join("; "))))
 }
 
 /// Returns the first names of a group of tenants, and the error that they share.

@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use cabloy_crds::agent_config::{Header, OrFile};
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message::Message;
 use cabloy_crds::names::HEADER_SECRETS_DIR;
 use cabloy_crds::request_path;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
@@ -98,9 +98,12 @@ pub(super) fn hide_secrets(response: &mut Response, sent: &HeaderMap) {
 }
 
 /// Returns a message without the secret values of `sent`.
-pub(super) fn without_secrets(message: &str, sent: &HeaderMap) -> ForeignText<500> {
-    let hidden = http_secrets::redact(message.as_bytes(), &secrets(sent));
-    ForeignText::new(&String::from_utf8_lossy(&hidden))
+pub(super) fn without_secrets(message: &Message, sent: &HeaderMap) -> Message {
+    let secrets = secrets(sent);
+    message.map_text(|text| {
+        let hidden = http_secrets::redact(text.as_bytes(), &secrets);
+        String::from_utf8_lossy(&hidden).into_owned()
+    })
 }
 
 /// Returns the secret words of `sent`: as they are, and encoded for the path and the query of a URL.

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use cabloy_crds::agent_config::WarmUpTarget;
+use cabloy_crds::message;
 use http::StatusCode;
 
 use crate::app::{AppClient, Worker, outcome_now};
@@ -124,7 +125,7 @@ fn with_tenant_name(tenant: &str, outcome: &Outcome) -> Outcome {
     outcome_now(
         outcome.kind,
         &outcome.reason,
-        &format!("warm-up of {name}: {}", outcome.message),
+        message!["warm-up of {name}: ", &outcome.message],
     )
 }
 

@@ -159,7 +159,7 @@ impl From<Problem> for InvalidConfig {
 fn problem(reason: ProblemKind, message: String, path: impl Into<String>) -> Problem {
     Problem {
         reason,
-        message,
+        message: message.into(),
         path: Some(path.into()),
     }
 }

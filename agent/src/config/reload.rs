@@ -248,7 +248,7 @@ async fn read(
         Err(error) => {
             let problem = Problem {
                 reason: ProblemKind::UnreadableFile,
-                message: error.to_string(),
+                message: error.to_string().into(),
                 path: None,
             };
             Snapshot {
@@ -279,7 +279,7 @@ fn apply_keys(signing: &mut SigningKeys, read: SigningKeys) -> bool {
         tracing::warn!(
             %reason,
             path = path.as_deref().unwrap_or_default(),
-            message,
+            error = message.as_str(),
             "invalid signing keys"
         );
     }
@@ -315,7 +315,7 @@ fn apply_config(
         tracing::warn!(
             %reason,
             path,
-            error = message,
+            error = message.as_str(),
             kept = config.loaded.is_some(),
             "configuration rejected"
         );
@@ -362,7 +362,7 @@ fn require_same_cluster(
             );
             let problem = Problem {
                 reason: ProblemKind::InvalidFile,
-                message,
+                message: message.into(),
                 path: Some(AGENT_FILE.to_owned()),
             };
             Err(problem.into())

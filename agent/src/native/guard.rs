@@ -356,7 +356,8 @@ fn guarded_by_partner(partner: &str) -> Report<GuardFindings> {
             reason: ProblemKind::NotWatched,
             message: format!(
                 "CabloyCluster {partner} guards the native schedules, which both share"
-            ),
+            )
+            .into(),
             path: None,
         }],
         ..Report::default()
@@ -372,7 +373,7 @@ fn not_guarded(error: &ScheduleError) -> Report<GuardFindings> {
         next,
         problems: vec![Problem {
             reason: ProblemKind::NotGuarded,
-            message: format!("native schedules are not guarded: {error}"),
+            message: format!("native schedules are not guarded: {error}").into(),
             path: None,
         }],
         ..Report::default()

@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::native_requests::{ALL_NATIVE, suspends};
 use cabloy_crds::{agent_status::Problem, problem::ProblemKind};
 use cabloy_crds::{one_line::one_line, task_id::native_name};
@@ -116,12 +118,12 @@ impl PodReport {
             );
             add(
                 ProblemKind::FrameworkUnsupported,
-                format!("{loss} (pod {pod})"),
+                message!["{loss} (pod {pod})"],
                 None,
             );
         }
         if let Some((running, expected)) = processes.lacks_workers(now) {
-            let message = format!(
+            let message = message!(
                 "pod {pod} has only {running} of {expected} worker processes, because Vona does \
                  not replace one that dies: delete the pod, and set SERVER_WORKERS to 1"
             );
@@ -142,10 +144,11 @@ impl PodReport {
                 _ => one_line(message),
             };
             let message = if name == ALL_NATIVE {
-                format!("the app cannot check whether Redis has its schedules: {error}")
+                "the app cannot check whether Redis has its schedules"
             } else {
-                format!("Redis may lack the schedule, and the app cannot add it: {error}")
+                "Redis may lack the schedule, and the app cannot add it"
             };
+            let message = Message::from(message).quoting(&error);
             add(ProblemKind::ScheduleMissing, message, Some(name));
         }
     }
@@ -263,7 +266,7 @@ impl PodReports {
         };
         Problem {
             reason: ProblemKind::SchedulesRestored,
-            message,
+            message: message.into(),
             path: None,
         }
     }
@@ -283,7 +286,8 @@ impl PodReports {
                 "the old pods lack {}, which will start when they have ended, or beside them if \
                  they stay",
                 list(names)
-            ),
+            )
+            .into(),
             path: None,
         })
     }
@@ -304,18 +308,18 @@ impl FailedStartup<'_> {
             tenants,
         } = self;
         let remedy = failure.remedy();
-        let message = if failure.optional {
-            format!("{failure}; pod {pod} works without it, because it is in app.optionalStartups")
+        let effect = if failure.optional {
+            format!("pod {pod} works without it, because it is in app.optionalStartups")
         } else if failure.blocks {
             let remedy = failure.remedy_for_unready_pod();
-            format!("{failure}; pod {pod} is not ready{remedy}")
+            format!("pod {pod} is not ready{remedy}")
         } else {
             let tenants = list_tenants(tenants);
-            format!("{failure}; pod {pod} takes no jobs of tenant {tenants}{remedy}")
+            format!("pod {pod} takes no jobs of tenant {tenants}{remedy}")
         };
         Problem {
             reason: ProblemKind::NativeStartupFailed,
-            message,
+            message: message![failure.describe(), "; {effect}"],
             path: Some(failure.startup.to_string()),
         }
     }
@@ -421,9 +425,9 @@ mod tests {
             assert_eq!(
                 message.contains("optionalStartups"),
                 is_advised,
-                "{message}"
+                "{message:?}"
             );
-            assert!(!message.contains("undo"), "{message}");
+            assert!(!message.contains("undo"), "{message:?}");
         }
     }
 

@@ -39,9 +39,7 @@ pub(crate) enum CountError {
     #[error("{}", describe(.0))]
     Role(RoleError),
     /// The hash has no names yet.
-    #[error(
-        "no leader has finished its search for queues yet: cabloy status shows whether a pod leads"
-    )]
+    #[error("no leader has finished its search for queues yet: does a pod lead?")]
     NotSearched,
     #[error("only {MAX_COUNTED_QUEUES} queues are counted")]
     TooMany,

@@ -149,7 +149,7 @@ pub(super) async fn watch(
         schedules: Vec::new(),
         problems: vec![Problem {
             reason: ProblemKind::NotWatched,
-            message: format!("the results of native schedules are not watched: {refusal}"),
+            message: format!("the results of native schedules are not watched: {refusal}").into(),
             path: None,
         }],
     })

@@ -95,7 +95,8 @@ impl Duty for Remover {
                 );
                 report.problems.push(Problem {
                     reason: ProblemKind::NotTakenOver,
-                    message: format!("native schedules that are taken over run as well: {error}"),
+                    message: format!("native schedules that are taken over run as well: {error}")
+                        .into(),
                     path: None,
                 });
             }

@@ -333,7 +333,11 @@ impl HistoryLog {
         }
         if errors.is_empty() {
             errors.extend(self.problems().into_iter().map(|problem| {
-                format!("{}: {}", problem.path.unwrap_or_default(), problem.message)
+                format!(
+                    "{}: {}",
+                    problem.path.unwrap_or_default(),
+                    problem.message.as_str()
+                )
             }));
         }
         Ok((answers, (!errors.is_empty()).then(|| errors.join("; "))))
@@ -348,7 +352,7 @@ impl HistoryLog {
         });
         let problem = |(address, error): (&String, _)| Problem {
             reason: ProblemKind::HistoryNotSaved,
-            message: format!("the history of runs is not saved: {}", explain(error)),
+            message: format!("the history of runs is not saved: {}", explain(error)).into(),
             path: Some(address.clone()),
         };
         let shortened = state
@@ -360,7 +364,8 @@ impl HistoryLog {
                 message: format!(
                     "no history grows beyond {LAST_ROWS} runs, because the free memory is \
                  unknown: allow +info for the Redis user, or set history.runs to {LAST_ROWS}"
-                ),
+                )
+                .into(),
                 path: Some(address.clone()),
             });
         refusals.map(problem).chain(shortened).collect()

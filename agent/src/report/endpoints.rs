@@ -1,7 +1,7 @@
 //! HTTP endpoints through which kubelet, the operator, Prometheus and autoscalers poll the agent.
 //!
-//! They are read-only and need no authentication. So any client may call them often, and the handlers limit the load
-//! on Redis and the memory of their responses.
+//! They are read-only, and answer any client, so the handlers limit the load on Redis and the memory of their
+//! responses. Only a client with the token gets the app's texts.
 
 use std::sync::Arc;
 
@@ -13,13 +13,16 @@ use axum::{Extension, Router};
 use cabloy_crds::activity::Query;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::names::STARTED_PATH;
+use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::redaction::Redact;
 use cabloy_crds::termination::explain_row;
 use jiff::Timestamp;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+use super::audience::Audience;
 use super::bounded_response::bounded_response;
 use super::overview::Overview;
 use crate::app::health::takes_calls;
@@ -60,14 +63,14 @@ pub(crate) async fn serve_status(
     serve(listener, router, stop).await;
 }
 
-async fn readyz(State(overview): State<Arc<Overview>>) -> Response {
+async fn readyz(State(overview): State<Arc<Overview>>, audience: Audience) -> Response {
     let Err(reason) = overview.pod.readiness() else {
         return "ok\n".into_response();
     };
     tracing::debug!(%reason, "the pod is not ready");
     (
         StatusCode::SERVICE_UNAVAILABLE,
-        not_ready_reasons(&overview.status()),
+        not_ready_reasons(&shown_status(&overview, audience)),
     )
         .into_response()
 }
@@ -92,6 +95,20 @@ async fn started(State(overview): State<Arc<Overview>>, RawQuery(query): RawQuer
     }
 }
 
+/// Returns the status for a client, with the commands in its messages.
+fn shown_status(overview: &Overview, audience: Audience) -> AgentStatus {
+    let mut status = audience.view(overview.status());
+    let place = overview.place(overview.pod.loaded().as_deref());
+    let problems = status
+        .problems
+        .iter_mut()
+        .map(|problem| &mut problem.message);
+    for message in problems.chain(status.startups.iter_mut().map(|task| &mut task.message)) {
+        *message = std::mem::take(message).written_for(&place);
+    }
+    status
+}
+
 /// Returns the reasons why a pod is not ready, one per line.
 fn not_ready_reasons(status: &AgentStatus) -> String {
     let problems = status
@@ -100,11 +117,13 @@ fn not_ready_reasons(status: &AgentStatus) -> String {
         .filter(|problem| {
             problem.is_fault_of_pod() || problem.reason == ProblemKind::RedisTestFailed
         })
-        .map(|problem| format!("{}: {}\n", problem.reason, problem.message));
+        .map(|problem| format!("{}: {}\n", problem.reason, problem.message.as_str()));
     let startups = status.startups.iter().map(|task| {
         format!(
             "startup task {}: {:?} {}\n",
-            task.name, task.state, task.message
+            task.name,
+            task.state,
+            task.message.as_str()
         )
     });
     problems.chain(startups).collect()
@@ -120,9 +139,10 @@ async fn leader(State(overview): State<Arc<Overview>>) -> Response {
 async fn status(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
 ) -> Response {
     bounded_response(client, "application/json", || {
-        serde_json::to_string(&overview.status())
+        serde_json::to_string(&shown_status(&overview, audience))
     })
     .await
 }
@@ -133,7 +153,7 @@ async fn start_unless_paused(
     task: OptionalTask,
 ) -> Result<Running<'_>, (StatusCode, String)> {
     match overview.pod.breakers.problem(task) {
-        Some(problem) => Err((StatusCode::SERVICE_UNAVAILABLE, problem.message)),
+        Some(problem) => Err((StatusCode::SERVICE_UNAVAILABLE, problem.message.to_string())),
         None => Ok(overview.pod.breakers.start(task).await),
     }
 }
@@ -141,6 +161,7 @@ async fn start_unless_paused(
 async fn history(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
     Path(name): Path<String>,
 ) -> Response {
     let _running = match start_unless_paused(&overview, OptionalTask::History).await {
@@ -163,7 +184,7 @@ async fn history(
     match read {
         Ok(history) => {
             bounded_response(client, "application/json", || {
-                serde_json::to_string(&history)
+                serde_json::to_string(&audience.view(history))
             })
             .await
         }
@@ -194,6 +215,7 @@ fn parse_query(text: &str, now: Timestamp) -> Option<Query> {
 async fn activity(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
     RawQuery(query): RawQuery,
 ) -> Response {
     let pod = &overview.pod;
@@ -215,7 +237,7 @@ async fn activity(
                 explain_row(&loaded.file.operator_state.terminations, &mut named.row);
             }
             bounded_response(client, "application/json", || {
-                serde_json::to_string(&activity)
+                serde_json::to_string(&audience.view(activity))
             })
             .await
         }
@@ -226,6 +248,7 @@ async fn activity(
 async fn queues(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
     RawQuery(query): RawQuery,
 ) -> Response {
     let mut names = Vec::new();
@@ -254,7 +277,7 @@ async fn queues(
     match report(counted.await, &names, by_tenant) {
         Ok(report) => {
             bounded_response(client, "application/json", || {
-                serde_json::to_string(&report)
+                serde_json::to_string(&audience.view(report))
             })
             .await
         }
@@ -265,29 +288,32 @@ async fn queues(
 async fn failed_jobs(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
     RawQuery(query): RawQuery,
 ) -> Response {
     let list = async |loaded: &LoadedConfig, query: JobQuery| {
         let connections = &overview.pod.connections;
         queues::failed_jobs::list(connections, loaded, &query.jobs, query.after).await
     };
-    answer_with_jobs(&overview, client, query, list).await
+    answer_with_jobs(&overview, client, audience, query, list).await
 }
 
 async fn jobs(
     State(overview): State<Arc<Overview>>,
     Extension(client): Extension<Client>,
+    audience: Audience,
     RawQuery(query): RawQuery,
 ) -> Response {
     let list = async |loaded: &LoadedConfig, query: JobQuery| {
         queues::jobs::list(&overview.pod.connections, loaded, &query.jobs).await
     };
-    answer_with_jobs(&overview, client, query, list).await
+    answer_with_jobs(&overview, client, audience, query, list).await
 }
 
-async fn answer_with_jobs<T: serde::Serialize>(
+async fn answer_with_jobs<T: serde::Serialize + Redact>(
     overview: &Overview,
     client: Client,
+    audience: Audience,
     query: Option<String>,
     list: impl AsyncFnOnce(&LoadedConfig, JobQuery) -> Result<T, CountError>,
 ) -> Response {
@@ -295,6 +321,16 @@ async fn answer_with_jobs<T: serde::Serialize>(
         Ok(query) => query,
         Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
     };
+    // The number of results would confirm a guess, letter by letter.
+    let whole_queue = JobSelector {
+        queue: query.jobs.queue.clone(),
+        tenant: query.jobs.tenant.clone(),
+        ..JobSelector::default()
+    };
+    if audience == Audience::Anybody && query.jobs != whole_queue {
+        let refusal = "a search by the id or the error of a job needs the header Cabloy-Token";
+        return (StatusCode::FORBIDDEN, refusal).into_response();
+    }
     let _running = match start_unless_paused(overview, OptionalTask::Queues).await {
         Ok(running) => running,
         Err(refusal) => return refusal.into_response(),
@@ -312,7 +348,10 @@ async fn answer_with_jobs<T: serde::Serialize>(
     };
     match listed {
         Ok(jobs) => {
-            bounded_response(client, "application/json", || serde_json::to_string(&jobs)).await
+            bounded_response(client, "application/json", || {
+                serde_json::to_string(&audience.view(jobs))
+            })
+            .await
         }
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()).into_response(),
     }

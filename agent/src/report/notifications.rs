@@ -175,7 +175,7 @@ fn is_redis_full(status: &AgentStatus) -> bool {
 fn undelivered(receiver: &ReceiverStatus) -> Option<Problem> {
     Some(Problem {
         reason: ProblemKind::NotDelivered,
-        message: receiver.error.clone()?,
+        message: receiver.error.as_ref()?.into(),
         path: Some(format!("receivers.{}", receiver.name)),
     })
 }

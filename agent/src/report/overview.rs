@@ -6,7 +6,8 @@
 use std::sync::Arc;
 
 use cabloy_crds::agent_status::{Problem, ReceiverStatus, ScheduleStatus};
-use cabloy_crds::schedule_state::{Evaluation, Place, evaluate_report};
+use cabloy_crds::remedy::Place;
+use cabloy_crds::schedule_state::{Evaluation, evaluate_report};
 use cabloy_crds::termination::explain_run;
 use cabloy_engine::startup::RuntimeEnvironment;
 
@@ -53,11 +54,11 @@ impl Overview {
     }
 
     /// Returns where the commands in this agent's advice act.
-    pub(super) fn place<'a>(&self, loaded: Option<&'a LoadedConfig>) -> Place<'a> {
+    pub(super) fn place(&self, loaded: Option<&LoadedConfig>) -> Place {
         let cluster = loaded.and_then(|loaded| loaded.file.cluster.split_once('/'));
         match (&self.pod.identity.environment, cluster) {
-            (RuntimeEnvironment::OutsideKubernetes(_), _) | (_, None) => Place::Local,
-            (_, Some((namespace, _))) => Place::Namespace(namespace),
+            (RuntimeEnvironment::OutsideKubernetes(_), _) | (_, None) => Place::Dev,
+            (_, Some((namespace, app))) => Place::of_app(namespace, app),
         }
     }
 

@@ -14,7 +14,6 @@ use cabloy_crds::agent_status::{
     AgentStatus, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem,
     RevisionStatus, ScheduleStatus, SigningStatus,
 };
-use cabloy_crds::schedule_state::Place;
 use cabloy_crds::task_id::TaskId;
 
 use self::problems::{master_problem, problem, silent_startups, startup_problems, state_problems};
@@ -36,8 +35,7 @@ impl Overview {
             .map(|elector| self.election_status(&elector));
         let guard = self.native.guard.get().findings;
         let queues = self.native.queues.get().findings;
-        let place = self.place(config.loaded.as_deref());
-        let (schedules, schedule_problems) = self.schedules(place);
+        let (schedules, schedule_problems) = self.schedules();
 
         let mut awaits = BTreeSet::new();
         let mut removed_runs = Vec::new();
@@ -66,7 +64,7 @@ impl Overview {
         problems.extend(startup_problems(&board.startups, self.runs.pod.time()));
         problems.extend(self.pod_problems(&config));
         problems.extend(self.duty_problems());
-        problems.extend(silent_startups(&board.startups, place));
+        problems.extend(silent_startups(&board.startups));
         // There may be hundreds of these, and the operator keeps only the start of a long list.
         problems.extend(schedule_problems);
 
@@ -116,8 +114,7 @@ impl Overview {
             switchovers: self.roles.switchovers.all(),
         };
         if self.pod.commands.holds_app() && !status.app.healthy {
-            status.app.message =
-                Some("it starts after the commands of its startup tasks".to_owned());
+            status.app.message = Some("it starts after the commands of its startup tasks".into());
         }
         if let (Some(runner), Some(loaded)) = (self.pod.commands.missing(), &config.loaded) {
             missing_runner::report(&runner, &loaded.file, &mut status);
@@ -149,13 +146,13 @@ impl Overview {
     }
 
     /// Returns the schedules of the resource, and the problems of both kinds of schedules.
-    fn schedules(&self, place: Place<'_>) -> (Vec<ScheduleStatus>, Vec<Problem>) {
+    fn schedules(&self) -> (Vec<ScheduleStatus>, Vec<Problem>) {
         let mut schedules = Vec::new();
         let mut problems = Vec::new();
         for (status, evaluation) in self.evaluated_schedules() {
             if let Some(kind) = evaluation.problem {
                 let path = Some(TaskId::parse(&status.name).path());
-                problems.push(problem(kind, evaluation.advice(&status.name, place), path));
+                problems.push(problem(kind, evaluation.message, path));
             }
             // Only native schedules have a timetable, and they have a list of their own.
             if status.timetable.is_none() {
@@ -225,7 +222,7 @@ fn config_status(config: &ConfigState) -> ConfigStatus {
         error: config
             .problems
             .first()
-            .map(|problem| format!("{}: {}", problem.reason, problem.message)),
+            .map(|problem| format!("{}: {}", problem.reason, problem.message.as_str())),
         secrets_at: config.secrets_at,
         has_new_address: config.has_new_address,
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{AgentFile, RedisClient};
 use cabloy_crds::agent_status::{ConnectionTest, Problem};
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message;
 use cabloy_crds::names::{DEFAULT_CONNECTION, FORMER_SECRETS_DIR};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redis_edit::{Blocks, IncomingKeys, KeySearch, RoleConnection, Unverified};
@@ -134,7 +135,9 @@ async fn test_all(
 
 fn log_result(ConnectionTest { partial, error, .. }: &ConnectionTest) {
     match error {
-        Some(problem) => tracing::debug!(error = problem.message, "a connection test failed"),
+        Some(problem) => {
+            tracing::debug!(error = problem.message.as_str(), "a connection test failed")
+        }
         None if *partial => tracing::debug!(
             reason = "this pod lacks a Secret of the connection, so it cannot log in",
             "a connection test is incomplete"
@@ -147,7 +150,7 @@ fn warn_of_failures(loaded: &LoadedConfig, tests: &Tests) {
     for Problem { message, path, .. } in failed_tests(loaded, tests) {
         tracing::warn!(
             server = path,
-            error = message,
+            error = message.as_str(),
             "an edited connection does not work"
         );
     }
@@ -168,10 +171,13 @@ pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem>
         if servers.insert(server.clone()) {
             problems.push(Problem {
                 reason: ProblemKind::RedisTestFailed,
-                message: format!(
-                    "the edit of role {} does not work: {}; correct it or revert it",
-                    connection.role, error.message
-                ),
+                message: message![
+                    "the edit of role ",
+                    &connection.role,
+                    " does not work: ",
+                    &error.message,
+                    "; correct it or revert it"
+                ],
                 path: Some(server),
             });
         }
@@ -238,7 +244,7 @@ async fn test_without_secrets(client: &RedisClient) -> Option<Problem> {
         return None;
     }
     let server = read_server(&bare, "")
-        .map_err(|problem| problem.message)
+        .map_err(|problem| problem.message.to_string())
         .or_log("prepare a connection test without Secrets")?;
     let error = connect(&server).await.err()?;
 
@@ -320,7 +326,8 @@ async fn verify_server(
                 "{other} uses the same keys there, which needs app.sharedWith: [{}] if it is \
                  on purpose",
                 other.cluster
-            ),
+            )
+            .into(),
             path: None,
         }),
         None => Ok(()),
@@ -352,13 +359,14 @@ async fn verify_keys(
         Ok(None) => return Ok(()),
         Ok(Some(key)) => (
             ProblemKind::KeyspaceShared,
-            format!(
-                "it {}; to use them without a copy, write move: None for the role",
-                foreign_keys::describe(&key)
-            ),
+            message![
+                "it ",
+                foreign_keys::describe(&key),
+                "; to use them without a copy, write move: None for the role"
+            ],
         ),
         Err(Error::NoConnection(_, error)) => return Err(problem(&error, None)),
-        Err(error) => (ProblemKind::UnexpectedAnswer, error.to_string()),
+        Err(error) => (ProblemKind::UnexpectedAnswer, error.to_string().into()),
     };
     Err(Problem {
         reason,
@@ -375,7 +383,7 @@ async fn is_exempt(
     loaded: &LoadedConfig,
 ) -> Result<bool, Error> {
     let old = loaded.app_redis.server(&keys.from, "");
-    let old = old.map_err(|problem| problem.message);
+    let old = old.map_err(|problem| problem.message.to_string());
     let Some(master) = old.or_log("read the credentials of an old server") else {
         return Ok(false);
     };
@@ -403,7 +411,7 @@ fn problem(error: &NodeError, server_error: Option<ForeignText>) -> Problem {
     };
     Problem {
         reason: problem_kind(error.kind),
-        message,
+        message: message.into(),
         path: None,
     }
 }

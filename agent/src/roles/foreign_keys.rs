@@ -9,6 +9,8 @@
 use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::redis_edit::{IncomingKeys, Unverified};
 use cabloy_crds::role_contents::RoleContents;
 use cabloy_crds::role_move::RoleMove;
@@ -166,7 +168,11 @@ impl<'a> Arrival<'a> {
             self.accept(to).await?;
             return Ok(None);
         }
-        Ok(Some(format!("{} {}", to.address(), describe(&key))))
+        Ok(Some(format!(
+            "{} {}",
+            to.address(),
+            describe(&key).as_str()
+        )))
     }
 
     /// Returns whether the new server has a partner, or is shown by the old one to have our data.
@@ -319,10 +325,12 @@ fn example(key: &[u8], prefix: &str) -> String {
 }
 
 /// Describes foreign keys, as the rest of a sentence about their server.
-pub(super) fn describe(key: &str) -> String {
-    format!(
-        "has keys without this app's marker, such as {key}, which may belong to another environment"
-    )
+pub(super) fn describe(key: &str) -> Message {
+    message![
+        "has keys without this app's marker, such as ",
+        Message::quote(key),
+        ", which may belong to another environment"
+    ]
 }
 
 /// Leaves out locks. Vona has those of all environments in database 0, and none of them lasts.

@@ -365,7 +365,9 @@ impl Mover {
         let loaded = self.loaded()?;
         // Only pods of the newest revision have the passwords of both servers.
         let server = loaded.app_redis.server(client, &self.spec.role);
-        server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))
+        server.map_err(|problem| {
+            Error::Unable(WaitReason::MissingSecret(problem.message.to_string()))
+        })
     }
 
     async fn connect(&self, client: &RedisClient) -> Result<OpenServer, Error> {

@@ -42,7 +42,7 @@ pub async fn probe_roles(config_dir: &Path, boot_dir: &Path) -> Result<Vec<Probe
                 Ok(server) => check_server(&server, &needs)
                     .await
                     .map_err(|error| error.to_string()),
-                Err(problem) => Err(problem.message),
+                Err(problem) => Err(problem.message.to_string()),
             };
             probes.push(Probe {
                 role: Some(role.clone()),

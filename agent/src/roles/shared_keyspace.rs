@@ -49,7 +49,7 @@ impl Duty for OwnerWatch {
                 let server = loaded
                     .app_redis
                     .server(client, "")
-                    .map_err(|problem| problem.message);
+                    .map_err(|problem| problem.message.to_string());
                 if let Some(server) = server.or_log("read the credentials for a keyspace") {
                     let login = logins.entry(server.credentials_digest().to_string());
                     login.or_insert((server, Vec::new())).1.push(keyspace);
@@ -85,7 +85,8 @@ impl Duty for OwnerWatch {
                  native schedule is taken over: give one of the two its own server or \
                  database, or write app.sharedWith: [{cluster}] if both are one app",
                     Vec::from_iter(roles).join(", ")
-                ),
+                )
+                .into(),
                 path: Some(server),
             });
         Report {

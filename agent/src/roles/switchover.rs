@@ -115,7 +115,7 @@ fn loaded(pod: &Pod) -> Result<Arc<LoadedConfig>, Error> {
 
 fn server_at(pod: &Pod, location: &Location) -> Result<Server, Error> {
     let server = loaded(pod)?.app_redis.server_at(location);
-    server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message)))
+    server.map_err(|problem| Error::Unable(WaitReason::MissingSecret(problem.message.to_string())))
 }
 
 async fn connect(

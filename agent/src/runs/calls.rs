@@ -125,7 +125,7 @@ pub(super) fn report_startup(runs: &Runs, task: &str, ending: &FinishedRun, row:
     let verdict = ending.verdict;
     let reason = &ending.reason;
     if ending.has_failed() {
-        let error = &ending.message;
+        let error = ending.message.as_str();
         tracing::warn!(task, ?verdict, reason, error, "startup task finished");
     } else {
         tracing::info!(task, ?verdict, reason, "startup task finished");

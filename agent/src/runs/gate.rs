@@ -224,7 +224,7 @@ fn finish_call(runs: &Runs, gate: &mut StartupGate, call: FinishedCall) {
 
     match &finished {
         Some((ending, _)) if ending.has_failed() => {
-            let error = &ending.message;
+            let error = ending.message.as_str();
             tracing::warn!(id, outcome = ?kind, error, "startup task of this pod finished");
         }
         _ => tracing::info!(id, outcome = ?kind, "startup task of this pod finished"),
@@ -338,7 +338,7 @@ mod tests {
         ConfigState {
             problems: vec![Problem {
                 reason,
-                message: String::new(),
+                message: "".into(),
                 path: Some(format!("/etc/cabloy/{file}")),
             }],
             ..ConfigState::default()

@@ -9,6 +9,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::{AgentFile, Target, WarmUpTarget};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::StartupRun;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
@@ -106,16 +107,13 @@ async fn warm_up_in_time(app: &AppClient, target: &WarmUpTarget) -> Result<WarmW
 
 /// Returns the problem to report after a round.
 fn problem_of(round: &Result<WarmWorkers, Outcome>) -> Option<Problem> {
-    let problem = |reason: ProblemKind, message: String| Problem {
+    let problem = |reason: ProblemKind, message: Message| Problem {
         reason,
         message,
         path: None,
     };
     match round {
-        Err(outcome) => Some(problem(
-            ProblemKind::NotWarm,
-            format!("{}: {}", outcome.reason, outcome.message),
-        )),
+        Err(outcome) => Some(problem(ProblemKind::NotWarm, outcome.describe())),
         Ok(warm) if warm.locked.is_empty() => None,
         Ok(warm) => {
             let names: Vec<_> = warm
@@ -134,7 +132,7 @@ fn problem_of(round: &Result<WarmWorkers, Outcome>) -> Option<Problem> {
                  configuration, so their jobs wait",
                 names.join(", ")
             );
-            Some(problem(ProblemKind::InstanceLocked, message))
+            Some(problem(ProblemKind::InstanceLocked, message.into()))
         }
     }
 }

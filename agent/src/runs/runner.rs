@@ -164,7 +164,11 @@ impl Driver {
                 attempt,
                 outcome,
             }) => {
-                tracing::info!(id, reason = %outcome.message, "the run does not start here");
+                tracing::info!(
+                    id,
+                    reason = outcome.message.as_str(),
+                    "the run does not start here"
+                );
                 caller(outcome.at).record_refused(id, attempt, outcome);
             }
             None => {}

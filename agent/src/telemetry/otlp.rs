@@ -130,7 +130,7 @@ async fn export_all(traces: &Traces, origin: Origin<'_>) {
                 let path = Some(format!("{AGENT_FILE}: tracing.endpoint"));
                 let problem = Problem {
                     reason: ProblemKind::SpansNotExported,
-                    message,
+                    message: message.into(),
                     path,
                 };
                 let has_started_failing = traces.set_problem(Some(problem));

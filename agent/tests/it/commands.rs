@@ -21,14 +21,14 @@ use crate::startup_releases::task_is;
 /// Notes its start in the file `starts`, and ends when the file `go` exists.
 const WAITS: &str = "echo $CABLOY_NAME >> starts; until [ -e go ]; do sleep 0.1; done";
 
-fn with_command(mut task: Value, before_boot: bool) -> Value {
+pub fn with_command(mut task: Value, before_boot: bool) -> Value {
     task["target"] = json!({"command": {"argv": ["shown"], "beforeBoot": before_boot}});
     task["timeoutMs"] = json!(600_000);
     task
 }
 
 /// Gives a pod the commands `startup/migrate` and `report`.
-fn with_commands(stage: &Stage, pod: Pod) -> Pod {
+pub fn with_commands(stage: &Stage, pod: Pod) -> Pod {
     let boot = stage.dir().join("boot");
     fs::create_dir_all(&boot).unwrap();
     let commands = json!({"startup/migrate": ["sh", "-c", WAITS], "report": ["sh", "-c", "echo no ink; exit 3"]});
@@ -42,7 +42,7 @@ fn state_dir(stage: &Stage, pod: &str) -> PathBuf {
     stage.dir().join(format!("state-{pod}"))
 }
 
-fn start_runner(stage: &Stage, pod: &str) -> Process {
+pub fn start_runner(stage: &Stage, pod: &str) -> Process {
     start_runner_of(&checkout(), stage, pod)
 }
 

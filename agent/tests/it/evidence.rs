@@ -183,7 +183,7 @@ async fn a_clock_of_redis_that_was_ahead_is_reported_until_the_schedule_is_rewou
         status
             .problems
             .iter()
-            .any(|problem| problem.message.contains("cabloy rewind"))
+            .any(|problem| problem.message.contains("type rewind"))
     };
     agent.until("the way out", names_the_way_out).await;
     let is_timely = |call: &Call| call.tick() <= call.at;

@@ -99,6 +99,8 @@ impl World {
             .find(|problem| problem.reason == kind)
             .unwrap()
             .message
+            .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"))
+            .to_string()
     }
 
     /// Waits until the leader has stored this condition of the queue.
@@ -180,7 +182,7 @@ async fn a_job_that_ends_its_process_is_named_cancelled_and_retried_after_the_fi
             world
                 .until_problem(ProblemKind::JobStalling)
                 .await
-                .rsplit("let it fail with ")
+                .rsplit("let it fail: ")
                 .next(),
             Some("cabloy cancel images poison --namespace prod --app shop")
         );
@@ -361,8 +363,8 @@ async fn attempts_that_keep_failing_are_a_warning_with_their_error_until_a_job_s
             .run(&["HSET", CONDITIONS, "images", &five_minutes_ago.to_string()]);
         assert_eq!(
             world.until_problem(ProblemKind::JobsFailing).await,
-            "no job has succeeded for 5 minutes; see cabloy queues images --namespace prod --app shop: \
-             partner answers 401"
+            "no job has succeeded for 5 minutes: partner answers 401; list them: cabloy queues images \
+             --namespace prod --app shop"
         );
 
         world.restart(&json!([[{}, {}]]));

@@ -1,5 +1,7 @@
 //! Real agents send messages to a receiver on this machine, over HTTPS.
 
+mod privacy;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -405,7 +407,7 @@ async fn a_text_that_dingtalk_refuses_is_sent_again_without_the_message_of_the_a
         })
         .await;
     on_call.answer("ops", r#"{"errcode":430101,"errmsg":"unsafe link"}"#);
-    on_call.add(&json!({"name": "ops", "type": "DingTalk"}));
+    on_call.add(&json!({"name": "ops", "type": "DingTalk", "details": true}));
     let first = on_call.request("ops", 1).await.1;
     let second = on_call.request("ops", 2).await.1;
     assert!(
@@ -430,7 +432,7 @@ async fn the_leader_reports_the_failed_migration_of_another_revision() {
     let _new = on_call.agent("new", "b");
     let (_, body) = on_call.request("ops", 2).await;
     assert!(
-        body.contains("FAILED startup/migrate: ServerError: 500 Internal Server Error: no column"),
+        body.contains(r"FAILED startup/migrate: ServerError: 500 Internal Server Error\n"),
         "{body}"
     );
 }
@@ -496,7 +498,7 @@ async fn an_alert_that_waits_is_sent_after_a_move_of_the_queues() {
     for server in [old, &new] {
         add_schedules(server, 1, 1, 0);
     }
-    on_call.add(&json!({"name": "team", "type": "Webhook"}));
+    on_call.add(&json!({"name": "team", "type": "Webhook", "details": true}));
     let before = on_call.agent("before", "a");
     on_call.round(&before, "first").await;
 

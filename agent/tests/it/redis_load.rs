@@ -90,7 +90,7 @@ async fn the_largest_role_of_a_full_server_is_named_until_it_has_moved() {
     let advice = &status.problems[0].message;
     assert!(
         advice.ends_with("redis: {roles: {queue: {host: NEW-SERVER}}}"),
-        "{advice}"
+        "{advice:?}"
     );
     let labels = format!("server=\"{}\"", load.server);
     let limit = format!("cabloy_agent_redis_max_memory_bytes{{{labels}}}");

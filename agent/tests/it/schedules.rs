@@ -482,8 +482,8 @@ async fn a_failure_pauses_a_schedule_until_it_is_triggered() {
         .unwrap()
         .message;
     assert!(
-        said.contains("ServerError") && said.contains("trigger"),
-        "{said}"
+        said.contains("ServerError") && said.contains("a manual run ends the pause"),
+        "{said:?}"
     );
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     assert_eq!(stage.calls().len(), 3);

@@ -25,7 +25,15 @@ async fn test_edit(stage: &Stage, role: &str, server: SocketAddr) -> Option<Stri
     let status = agent
         .until("a test", |status| !status.connection_tests.is_empty())
         .await;
-    Some(status.connection_tests.into_values().next()?.error?.message)
+    Some(
+        status
+            .connection_tests
+            .into_values()
+            .next()?
+            .error?
+            .message
+            .to_string(),
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]

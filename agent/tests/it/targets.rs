@@ -237,7 +237,7 @@ impl Sender {
         wait::until("a connection", SOON, async || {
             let outcome = self.attempt(attempt, run).await;
             if outcome.kind == OutcomeKind::NotStarted {
-                Err(outcome.message)
+                Err(outcome.message.to_string())
             } else {
                 Ok(outcome)
             }
@@ -654,7 +654,7 @@ async fn keys_of_another_type_are_left_alone() {
             (outcome.kind, &*outcome.reason),
             (OutcomeKind::Rejected, "NoQueue")
         );
-        assert!(outcome.message.contains(&key), "{}", outcome.message);
+        assert!(outcome.message.contains(&key), "{:?}", outcome.message);
         assert_eq!(server.run::<Vec<String>>(&["KEYS", "*"]), [key]);
     }
 }
@@ -737,7 +737,7 @@ async fn an_error_of_the_server_is_a_failure() {
             (outcome.kind, &*outcome.reason),
             (OutcomeKind::Failed, "WrongPassword")
         );
-        assert!(!outcome.message.contains("s3cret"), "{}", outcome.message);
+        assert!(!outcome.message.contains("s3cret"), "{:?}", outcome.message);
     }
     std::fs::write(&secret, "s3cret\n").unwrap();
     let sender = Sender::new("cabloy4", &queue_of("cabloy4"), &with_password(&server));
@@ -767,7 +767,7 @@ async fn apps_receive_a_broadcast_like_their_own() {
         );
         assert!(
             outcome.message.contains("broadcast_shop:"),
-            "{}",
+            "{:?}",
             outcome.message
         );
 

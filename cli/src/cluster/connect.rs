@@ -14,7 +14,9 @@ use super::kubectl::{Kubectl, READ_TIMEOUT};
 use super::{Cluster, Forwarding, failure};
 use crate::exit_code::Failure;
 use crate::invocation::command_name;
+use crate::model::app::App;
 use crate::terminal;
+use cabloy_crds::remedy::{Place, Shell};
 
 /// Where the app runs.
 #[derive(Clone, Debug, Default, Args)]
@@ -55,20 +57,41 @@ impl ClusterArgs {
     }
 
     /// Returns those of the options that select the cluster and the user.
-    pub fn connection_options(&self) -> String {
-        let given = [("context", &self.context), ("kubeconfig", &self.kubeconfig)]
-            .into_iter()
-            .filter_map(|(name, value)| {
-                let value = value.as_ref()?;
-                Some(format!(" --{name} {}", terminal::quoted(value)))
-            });
-        given
-            .chain(
-                self.flags
-                    .public()
-                    .map(|flag| format!(" {}", terminal::quoted(&flag))),
-            )
+    fn connection_options(&self) -> String {
+        let words = self.connection().into_iter();
+        words
+            .flat_map(|word| [" ".to_owned(), terminal::quoted(&word)])
             .collect()
+    }
+
+    fn connection(&self) -> Vec<String> {
+        [
+            ("--context", &self.context),
+            ("--kubeconfig", &self.kubeconfig),
+        ]
+        .into_iter()
+        .filter_map(|(name, value)| Some([name.to_owned(), value.clone()?]))
+        .flatten()
+        .chain(self.flags.public())
+        .collect()
+    }
+
+    /// Returns where this user runs the remedies for an app.
+    pub fn place(&self, app: &App) -> Place {
+        if app.is_local {
+            return Place::Dev;
+        }
+        self.shell(&app.namespace, &app.name)
+    }
+
+    /// Returns the same for an app that is known only by its name.
+    pub fn shell(&self, namespace: &str, app: &str) -> Place {
+        Place::Shell(Shell {
+            program: command_name(),
+            namespace: namespace.to_owned(),
+            app: app.to_owned(),
+            connection: self.connection(),
+        })
     }
 
     /// Returns another command for the same app, such as `cabloy run --namespace shop`.
@@ -280,6 +303,7 @@ impl ClusterArgs {
                 kubectl: args.kubectl(),
                 is_needed: false.into(),
             })),
+            args,
         }
     }
 }

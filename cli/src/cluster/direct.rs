@@ -14,7 +14,7 @@ use kube::{Client, client::Body};
 use serde::de::DeserializeOwned;
 use tokio::sync::OnceCell;
 
-use super::describe;
+use super::{AgentRequest, describe};
 
 /// Time for which readers share an answer.
 pub const MAX_AGE: Duration = Duration::from_secs(5);
@@ -30,44 +30,48 @@ impl SharedAnswers {
     pub(super) async fn read<T: DeserializeOwned>(
         &self,
         address: SocketAddr,
-        endpoint: &str,
-        timeout: Duration,
+        request: AgentRequest<'_>,
     ) -> Result<T, String> {
-        let url = format!("http://{address}/{endpoint}");
+        let url = format!("http://{address}/{}", request.endpoint);
         let answer = {
             let mut answers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             // A reader that still waits has a reference.
             answers
                 .retain(|_, (at, answer)| at.elapsed() < MAX_AGE || Arc::strong_count(answer) > 1);
             let new = || (Instant::now(), Answer::default());
-            Arc::clone(&answers.entry(url.clone()).or_insert_with(new).1)
+            Arc::clone(&answers.entry(url).or_insert_with(new).1)
         };
-        parse(answer.get_or_init(|| get(&url, timeout)).await)
+        parse(answer.get_or_init(|| get(address, request)).await)
     }
 }
 
-/// Reads an endpoint of the agent at `address`.
+/// Reads an endpoint of an agent of `cabloy dev`, which has no token.
 pub async fn read<T: DeserializeOwned>(
     address: SocketAddr,
     endpoint: &str,
     timeout: Duration,
 ) -> Result<T, String> {
-    parse(&get(&format!("http://{address}/{endpoint}"), timeout).await)
+    let request = AgentRequest {
+        endpoint,
+        token: None,
+        timeout,
+    };
+    parse(&get(address, request).await)
 }
 
 fn parse<T: DeserializeOwned>(answer: &Result<String, String>) -> Result<T, String> {
     serde_json::from_str(answer.as_ref()?).map_err(|error| error.to_string())
 }
 
-async fn get(url: &str, timeout: Duration) -> Result<String, String> {
+async fn get(address: SocketAddr, request: AgentRequest<'_>) -> Result<String, String> {
     let client = Client::new(
         HttpClient::builder(TokioExecutor::new()).build_http::<Body>(),
         "",
     );
-    let request = http::Request::get(url)
-        .body(Vec::new())
+    let sent = request
+        .below(&format!("http://{address}"))
         .map_err(|error| error.to_string())?;
-    match tokio::time::timeout(timeout, client.request_text(request)).await {
+    match tokio::time::timeout(request.timeout, client.request_text(sent)).await {
         Ok(answer) => answer.map_err(describe),
         Err(_) => Err("the agent does not answer: a NetworkPolicy may block its port".to_owned()),
     }
@@ -92,7 +96,16 @@ mod tests {
 
         let answers = SharedAnswers::default();
         for (endpoint, number) in [("queues", 0), ("history", 1)] {
-            let readers = (0..20).map(|_| answers.read::<u32>(address, endpoint, MAX_AGE));
+            let readers = (0..20).map(|_| {
+                answers.read::<u32>(
+                    address,
+                    AgentRequest {
+                        endpoint,
+                        token: None,
+                        timeout: MAX_AGE,
+                    },
+                )
+            });
             assert_eq!(join_all(readers).await, vec![Ok(number); 20]);
         }
         server.abort();

@@ -110,7 +110,7 @@ impl Kubectl {
         &self,
         namespace: &str,
         pod: &str,
-        endpoint: &str,
+        request: super::AgentRequest<'_>,
     ) -> Result<Result<String, String>> {
         let pod = format!("pod/{pod}");
         let port = format!(":{AGENT_PORT}");
@@ -133,9 +133,7 @@ impl Kubectl {
             namespace,
         );
         match client
-            .request_text(
-                http::Request::get(format!("http://{address}/{endpoint}")).body(Vec::new())?,
-            )
+            .request_text(request.below(&format!("http://{address}"))?)
             .await
         {
             Err(kube::Error::Api(status)) if status.code >= 500 => Ok(Err(status.message)),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::texts::EN;
 use futures::AsyncBufReadExt as _;
 use jiff::Timestamp;
@@ -18,7 +20,7 @@ use crate::model::run_log::{Coverage, Excerpt, Instance, is_at_start, log_contai
 #[derive(Debug)]
 pub enum Entry {
     Line { pod: String, text: String },
-    Remark(String),
+    Remark(Message),
 }
 
 /// How far the log of each pod was read.
@@ -57,7 +59,7 @@ impl Cluster {
 
         let mut coverage = Coverage::Complete;
         if excerpt.pod.is_none() {
-            take(Entry::Remark(EN.log_of_all_pods.to_owned()));
+            take(Entry::Remark(EN.log_of_all_pods.into()));
             // The pod of the run may be gone.
             coverage = Coverage::Uncertain;
         }
@@ -101,7 +103,7 @@ impl Cluster {
                     worst = Coverage::Missing;
                     continue;
                 }
-                Instance::Previous => take(Entry::Remark(format!(
+                Instance::Previous => take(Entry::Remark(message!(
                     "the app in pod {name} has restarted; this is its previous container"
                 ))),
                 Instance::Current => {}
@@ -207,11 +209,14 @@ fn gone(cause: &str, excerpt: &Excerpt) -> Entry {
 }
 
 fn gap(cause: &str, excerpt: &Excerpt) -> Entry {
-    let from = excerpt.from;
-    let to = excerpt.to.map_or_default(|to| format!(" to {to:.0}"));
-    Entry::Remark(format!(
-        "{cause}. Look in your log store, from {from:.0}{to}"
-    ))
+    let to = excerpt
+        .to
+        .map_or_default(|to| message![" to ", Message::second(to)]);
+    Entry::Remark(message![
+        "{cause}. Look in your log store, from ",
+        Message::second(excerpt.from),
+        to
+    ])
 }
 
 #[cfg(test)]
@@ -237,6 +242,7 @@ mod tests {
             });
             let error = json!({ "message": "unable to retrieve", "reason": "", "code": code });
             let cluster = Cluster {
+                args: crate::cluster::ClusterArgs::default(),
                 client: client(move |path| {
                     if path.ends_with("/log") {
                         (code, error.clone())

@@ -8,6 +8,9 @@ use kube::{Api, ResourceExt as _};
 
 use super::{Cluster, failure};
 use crate::exit_code::Failure;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 
 /// Timeout of the check. A command works without its result.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -15,7 +18,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
 /// An operator without an available pod.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Outage {
-    pub message: String,
+    pub message: Message,
 }
 
 impl Cluster {
@@ -58,20 +61,16 @@ fn outage(operators: &[Deployment]) -> Option<Outage> {
     let namespace = operator.namespace().unwrap_or_default();
     let name = operator.name_any();
     let wants_pods = operator.spec.as_ref().and_then(|spec| spec.replicas) != Some(0);
-    let (state, command) = if wants_pods {
-        ("has no available pod", "get pods".to_owned())
+    let effect = "Schedules do not need it, but edits, requests and new Deployments wait for it";
+    let subject = format!("the operator is down: Deployment {namespace}/{name}");
+    let message = if wants_pods {
+        message!["{subject} has no available pod. {effect}"]
+            .suggesting("its pods", Remedy::OperatorPods { namespace })
     } else {
-        let scale = format!("scale deployment/{name} --replicas 1");
-        ("is scaled to 0", scale)
+        message!["{subject} is scaled to 0. {effect}"]
+            .suggesting("start it", Remedy::StartOperator { namespace, name })
     };
-
-    Some(Outage {
-        message: format!(
-            "the operator is down: Deployment {namespace}/{name} {state}. Schedules do not \
-             need it, but edits, requests and new Deployments wait for it. Run: kubectl {command} \
-             --namespace {namespace}"
-        ),
-    })
+    Some(Outage { message })
 }
 
 #[cfg(test)]
@@ -95,7 +94,7 @@ mod tests {
         assert_eq!(outage(&[operator(1, 0), operator(1, 1)]), None);
         for (replicas, state) in [(1, "has no available pod"), (0, "is scaled to 0")] {
             let message = outage(&[operator(replicas, 0)]).unwrap().message;
-            assert!(message.contains(state), "{message}");
+            assert!(message.contains(state), "{message:?}");
         }
     }
 }

@@ -5,26 +5,27 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use cabloy_crds::names::AGENT_PORT;
 use serde::de::DeserializeOwned;
 
-use super::{Cluster, Forwarding, NO_STATUS, STATUS_ENDPOINT, describe};
+use super::{AgentRequest, Cluster, Forwarding, NO_STATUS, STATUS_ENDPOINT, describe};
 
 impl Cluster {
     /// Reads an endpoint of an agent by port forwarding. Returns `None` if that does not reach it.
     async fn query_forwarded<T: DeserializeOwned>(
         &self,
         pod: &str,
-        endpoint: &str,
-        timeout: Duration,
+        request: AgentRequest<'_>,
     ) -> Option<Result<T, String>> {
         let Forwarding { kubectl, is_needed } = self.forwarding.as_deref()?;
-        let answer = tokio::time::timeout(timeout, kubectl.query(&self.namespace, pod, endpoint))
-            .await
-            .ok()?
-            .ok()?;
+        let answer = tokio::time::timeout(
+            request.timeout,
+            kubectl.query(&self.namespace, pod, request),
+        )
+        .await
+        .ok()?
+        .ok()?;
         is_needed.store(true, Ordering::Relaxed);
         Some(answer.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string())))
     }
@@ -34,31 +35,27 @@ impl Cluster {
         &self,
         pod: &str,
         ip: Option<IpAddr>,
-        endpoint: &str,
-        timeout: Duration,
+        request: AgentRequest<'_>,
     ) -> Result<T, String> {
         if let Some(answers) = &self.direct {
             let ip = ip.ok_or_else(|| format!("pod {pod} has no address yet"))?;
-            let answer = answers
-                .read((ip, AGENT_PORT).into(), endpoint, timeout)
-                .await;
+            let answer = answers.read((ip, AGENT_PORT).into(), request).await;
             return answer.map_err(|error| format!("pod {pod}: {error}"));
         }
         let path = format!(
-            "/api/v1/namespaces/{}/pods/{pod}:{AGENT_PORT}/proxy/{endpoint}",
+            "/api/v1/namespaces/{}/pods/{pod}:{AGENT_PORT}/proxy",
             self.namespace
         );
-        let request = http::Request::get(path)
-            .body(Vec::new())
-            .map_err(|error| error.to_string())?;
+        let proxied = request.below(&path).map_err(|error| error.to_string())?;
         let is_blocked = self
             .forwarding
             .as_ref()
             .is_some_and(|forwarding| forwarding.is_needed.load(Ordering::Relaxed));
-        if is_blocked && let Some(answer) = self.query_forwarded(pod, endpoint, timeout).await {
+        if is_blocked && let Some(answer) = self.query_forwarded(pod, request).await {
             return answer;
         }
-        let error = match tokio::time::timeout(timeout, self.client.request(request)).await {
+        let error = match tokio::time::timeout(request.timeout, self.client.request(proxied)).await
+        {
             Ok(Ok(status)) => return Ok(status),
             Ok(Err(kube::Error::Api(status))) if status.is_forbidden() => {
                 return Err(format!(
@@ -70,7 +67,7 @@ impl Cluster {
             Ok(Err(kube::Error::Api(status)))
                 if status.reason == NO_STATUS
                     && status.code >= 500
-                    && endpoint != STATUS_ENDPOINT =>
+                    && request.endpoint != STATUS_ENDPOINT =>
             {
                 return Err(status.message);
             }
@@ -83,7 +80,7 @@ impl Cluster {
         if is_blocked {
             return Err(error);
         }
-        self.query_forwarded(pod, endpoint, timeout)
+        self.query_forwarded(pod, request)
             .await
             .unwrap_or(Err(error))
     }

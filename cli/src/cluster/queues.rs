@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::{Jobs, app_options};
+use cabloy_crds::job_report::Jobs;
 use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
@@ -36,11 +36,10 @@ impl Cluster {
         else {
             return;
         };
-        let options = app_options(&app.namespace, &app.name);
         for problem in report
             .queues
             .iter()
-            .filter_map(|queue| queue.stalling_warning(&options))
+            .filter_map(cabloy_crds::queue_report::QueueCounts::stalling_warning)
         {
             let finding = Finding::from(&problem);
             for findings in [&mut app.diagnosis, &mut app.problems] {

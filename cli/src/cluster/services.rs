@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use cabloy_crds::message;
 use cabloy_crds::problem::{Advice, Layer};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Api;
@@ -32,7 +33,7 @@ impl Cluster {
                 .and_then(|host| service_of(host))
                 && self.lacks_pods(name, namespace).await
             {
-                finding.message = format!("Service {name} has no ready pod: {}", finding.message);
+                finding.message = message!["Service {name} has no ready pod: ", &finding.message];
             }
         }
     }
@@ -85,6 +86,7 @@ mod tests {
             (slice(json!([endpoint(false), endpoint(true)])), false),
         ] {
             let cluster = Cluster {
+                args: crate::cluster::ClusterArgs::default(),
                 client: client(move |_| (200, json!({ "metadata": {}, "items": slices }))),
                 context: None,
                 namespace: "shop".into(),

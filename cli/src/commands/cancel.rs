@@ -91,7 +91,7 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
                     "{} of {}: {}\n",
                     shard.name,
                     format::zoned(run.tick, &shard.zone(&format::local_zone())),
-                    run.message
+                    run.message.as_str()
                 ));
                 has_cancelled = true;
             }

@@ -2,11 +2,13 @@
 
 use std::fmt::Write as _;
 
+use cabloy_crds::remedy::Place;
+use cabloy_crds::texts::EN;
 use cabloy_crds::{
     CabloyCluster,
     diagnosis::Finding,
     problem::{Advice, ConditionStatus, ConditionType, ProblemKind},
-    schedule_state::{Health, Place},
+    schedule_state::Health,
 };
 use jiff::tz::TimeZone;
 use k8s_openapi::{
@@ -30,7 +32,7 @@ use crate::exit_code::Failure;
 use crate::format::local_zone;
 use crate::model::app::App;
 use crate::model::{redis_load, versions};
-use crate::next_command::{next_command, text_of};
+use crate::next_command::next_command;
 use crate::terminal::{Output, Styled};
 
 /// Minor version of Kubernetes 1 that the operator needs.
@@ -136,7 +138,12 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
                     zone.as_ref(),
                 ),
             ));
-            versions.extend(agent_versions(resource, &app, &operators));
+            versions.extend(agent_versions(
+                resource,
+                &app,
+                &operators,
+                &cluster.place(&app.name),
+            ));
         }
         if resources.is_empty() {
             let none = Check::Ok(if args.all_namespaces {
@@ -284,7 +291,12 @@ fn deployed(deployments: &[Deployment]) -> Vec<Check> {
 }
 
 /// Returns the check of the agents' versions, if the app has agents.
-fn agent_versions(resource: &CabloyCluster, app: &App, operators: &[Deployment]) -> Option<Check> {
+fn agent_versions(
+    resource: &CabloyCluster,
+    app: &App,
+    operators: &[Deployment],
+    place: &Place,
+) -> Option<Check> {
     let agent = resource.spec.agent.as_ref();
     let is_disabled = agent.is_some_and(|agent| !agent.enabled());
     if app.pods.is_empty() || is_disabled {
@@ -296,7 +308,9 @@ fn agent_versions(resource: &CabloyCluster, app: &App, operators: &[Deployment])
         _ => None,
     };
     Some(
-        match operator.and_then(|operator| versions::update_commands(resource, app, operator)) {
+        match operator
+            .and_then(|operator| versions::update_commands(resource, app, operator, place))
+        {
             Some(update) => Check::Warn(format!("{text}. {update}")),
             None if app.pods.iter().all(|pod| pod.agent_version.is_none()) => Check::Warn(text),
             None => Check::Ok(text),
@@ -376,20 +390,11 @@ fn finding_check(
     zone: Option<&TimeZone>,
 ) -> Check {
     let kind = finding.kind();
-    let schedule = finding
-        .task
-        .as_ref()
-        .and_then(|task| app.schedule(task).ok());
-    let message = match schedule {
-        Some(schedule) if !finding.is_hint() => {
-            let place = Place::App(&app.namespace, &app.name);
-            schedule.evaluation.advice(&schedule.name, place)
-        }
-        _ => text_of(finding, cluster),
-    };
+    let place = cluster.place(app);
+    let message = finding.text(&EN);
     let message = match zone {
-        Some(zone) => app.own_times(finding).convert(&message, zone),
-        None => message,
+        Some(zone) => app.sentence(finding, &message, zone),
+        None => message.sentence().to_owned(),
     };
     let mut text = match kind.advice() {
         Advice::Load => {
@@ -401,7 +406,11 @@ fn finding_check(
         }
         _ => format!("{}: {message}", kind.condition().as_str()),
     };
-    if let Some(command) = next_command(app, finding, cluster) {
+    let remedies = finding.message.commands(&place);
+    for command in remedies
+        .into_iter()
+        .chain(next_command(app, finding, &place))
+    {
         _ = write!(text, "\n{command}");
     }
     if finding.is_hint() || finding.is_progress() || kind == ProblemKind::NotReported {
@@ -531,6 +540,7 @@ mod tests {
                 &shop(&json!({})),
                 &state(&json!({})),
                 &[serde_json::from_value(operator).unwrap()],
+                &Place::of_app("shop", "shop"),
             )
         };
         assert!(matches!(check("0.6.0"), Some(Check::Ok(_))));
@@ -539,7 +549,7 @@ mod tests {
         };
         assert!(text.starts_with("agents of shop: 0.6.0 in"), "{text}");
         assert!(
-            text.contains(", run kubectl rollout restart deployment/shop-web --namespace "),
+            text.contains(", run: kubectl rollout restart deployment/shop-web --namespace "),
             "{text}"
         );
     }

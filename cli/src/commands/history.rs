@@ -155,10 +155,12 @@ fn cells(row: &Row, zone: &TimeZone, local: &TimeZone) -> Vec<Styled> {
                     .map_or_default(|first| format!(" from {}", format::tick(first, zone, local)));
                 format!("{ticks} ticks{from} up to this one: no agent could start them in time")
             }
-            None => row.message.clone(),
+            None => row.message.to_string(),
         }),
-        Verdict::Cancelled => Some(row.message.clone()),
-        Verdict::Failed | Verdict::Unknown => Some(format!("{}: {}", row.reason, row.message)),
+        Verdict::Cancelled => Some(row.message.to_string()),
+        Verdict::Failed | Verdict::Unknown => {
+            Some(format!("{}: {}", row.reason, row.message.as_str()))
+        }
     };
     // The message of a failure has the start of the answer already.
     let output = if row.result == Verdict::Done {

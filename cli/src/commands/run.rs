@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
-use cabloy_crds::diagnosis::log_arguments;
 use cabloy_crds::duration::{self, InvalidDuration};
+use cabloy_crds::message::Suggestion;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::request::{Request, new_id, unused_id};
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::EN;
@@ -307,8 +308,16 @@ async fn follow(
                 }
                 Progress::Failed(why) => {
                     args.print_styled(Styled::alarm("failed").then(format!(" {why}")));
-                    let log = args.cluster.command(&log_arguments(&args.name));
-                    print(&format!("{}: {log}", EN.to_read_log));
+                    let log = Suggestion::new(
+                        EN.to_read_log,
+                        Remedy::RunLog {
+                            task: args.name.clone(),
+                        },
+                    );
+                    log.line(&args.cluster.place(&app))
+                        .as_deref()
+                        .into_iter()
+                        .for_each(print);
                     args.print_result(id, "Failed", why)?;
                     return Err(Failure::Shown);
                 }

@@ -1,6 +1,6 @@
 //! `cabloy status`: shows which schedule failed, why, and when the next one runs.
 
-mod render;
+pub mod render;
 mod short;
 
 use std::io::{IsTerminal as _, Write as _};
@@ -91,7 +91,8 @@ async fn next_report(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Fai
 
 async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
     if let Some(name) = &args.name {
-        let app = cluster.inspect(&cluster.resource().await?).await?;
+        let mut app = cluster.inspect(&cluster.resource().await?).await?;
+        app.write_commands(&args.cluster.place(&app));
         return report_of_one(&app, name, &args.cluster);
     }
     let resources = if args.all_namespaces {
@@ -114,19 +115,15 @@ async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
     let zone = format::local_zone();
     for resource in &resources {
         let mut cluster = cluster.clone();
-        let mut cluster_args = args.cluster.clone();
         if args.all_namespaces {
             cluster = cluster.in_namespace_of(resource);
-            cluster_args.namespace = Some(cluster.namespace.clone());
         }
-        let app = cluster.inspect(resource).await?;
-        if resources.len() > 1 {
-            cluster_args.app = Some(app.name.clone());
-        }
+        let mut app = cluster.inspect(resource).await?;
+        app.write_commands(&args.cluster.place(&app));
         if !apps.is_empty() {
             text.push("\n\n");
         }
-        text.push(render::status(&app, &zone, &cluster_args));
+        text.push(render::status(&app, &zone, &args.cluster));
         apps.push(app);
     }
     Ok(Report {
@@ -148,7 +145,7 @@ fn report_of_one(app: &App, name: &str, cluster: &ClusterArgs) -> Result<Report,
         let tasks = app.startups.iter().map(|task| (task.name.as_str(), task));
         let task = find("startup task", tasks, name)?;
         return Ok(Report {
-            text: render::task(task, &format::local_zone(), cluster),
+            text: render::task(task, &format::local_zone(), &cluster.place(app)),
             value: json!(task),
         });
     }

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::agent_token::AgentToken;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Place;
 use cabloy_crds::{
     CabloyCluster, CabloyClusterStatus,
     agent_status::{
@@ -11,7 +14,7 @@ use cabloy_crds::{
     diagnosis::{Finding, has_quorum},
     enums::Framework,
     native_requests::{JobAction, JobReceipt},
-    problem::{ConditionStatus, ProblemKind, Source, Trait},
+    problem::{ConditionStatus, ProblemKind, Source},
     queue_report::QueueCounts,
     redis_edit::EditStep,
     resource::{
@@ -31,9 +34,9 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::exit_code::Failure;
+use crate::format::in_zone;
 use crate::invocation::command_name;
 use crate::lookup::{find, select};
-use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, message, pod};
 use crate::model::problems::{Observations, Operator};
 use crate::model::schedule::{Schedule, Sources};
@@ -51,6 +54,11 @@ pub struct App {
     pub namespace: String,
     /// Context of the kubeconfig.
     pub context: Option<String>,
+    /// Whether it runs under `cabloy dev`.
+    #[serde(skip)]
+    pub is_local: bool,
+    #[serde(skip)]
+    pub agent_token: Option<AgentToken>,
     pub state: AppState,
     /// Reason of the condition `Ready`, whose message follows.
     #[serde(skip)]
@@ -201,29 +209,32 @@ impl App {
     }
 
     /// Returns the word and the text with which a view shows a problem.
-    pub fn problem_line<'a>(&'a self, finding: &'a Finding, texts: &Texts) -> (&'a str, String) {
+    pub fn problem_line<'a>(&'a self, finding: &'a Finding, texts: &Texts) -> (&'a str, Message) {
         let Some(fault) = self.fault_of(finding) else {
             return (&finding.reason, finding.text(texts));
         };
         let short = Finding {
-            message: fault.line(),
+            message: fault.line().into(),
             ..finding.clone()
         };
         (&fault.reason, short.text(texts))
     }
 
-    /// Returns the times in the message of a problem that are ours.
-    pub fn own_times(&self, finding: &Finding) -> OwnTimes {
-        let kind = finding.kind();
-        let schedule = finding
-            .task
-            .as_ref()
-            .and_then(|task| self.schedule(task).ok());
-        match schedule {
-            _ if kind.has(Trait::OwnTimes) => OwnTimes::All,
-            Some(schedule) if kind.source() == Source::Schedule => schedule.own_times.clone(),
-            _ if kind == ProblemKind::StartupPending => OwnTimes::of_startups(&self.startups),
-            _ => OwnTimes::These(Vec::new()),
+    /// Writes the commands into the messages of its problems, for scripts.
+    pub fn write_commands(&mut self, place: &Place) {
+        for finding in self.problems.iter_mut().chain(&mut self.diagnosis) {
+            *finding = std::mem::take(finding).written_for(place);
+        }
+        for task in &mut self.startups {
+            task.message = std::mem::take(&mut task.message).written_for(place);
+        }
+    }
+
+    /// Returns the sentence of a message about a problem, in the zone of its schedule.
+    pub fn sentence(&self, finding: &Finding, message: &Message, local: &TimeZone) -> String {
+        match &finding.task {
+            Some(task) => in_zone(message, &self.zone_of(task, local)),
+            None => in_zone(message, local),
         }
     }
 
@@ -422,6 +433,8 @@ pub fn app_with(
         name: cluster.name_any(),
         namespace: cluster.namespace().unwrap_or_default(),
         context: None,
+        is_local: matches!(operator, Operator::Absent),
+        agent_token: status.agent_token.clone(),
         state: AppState::NotReady,
         reason: ready.map_or_default(|ready| ready.reason.clone()),
         message: ready.map_or_else(
@@ -534,7 +547,7 @@ fn not_watched(cluster: &CabloyCluster, leader: Option<&AgentStatus>) -> Vec<Str
         .filter(|hint| hint.reason == ProblemKind::NotWatched);
     let lacks_native_report = leader.is_some_and(|agent| agent.native_schedules.is_none())
         && may_have_unlisted_native(cluster);
-    let mut messages: Vec<_> = hints.map(message).collect();
+    let mut messages: Vec<_> = hints.map(|hint| message(hint).to_string()).collect();
     if lacks_native_report {
         messages.push(cabloy_crds::texts::EN.not_watched.to_owned());
     }
@@ -624,7 +637,6 @@ fn schedules(
         .flat_map(|spec| spec.names().into_iter().map(move |name| (name, spec)))
         .map(|(name, spec)| {
             let sources = Sources {
-                namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
                 plan: plans.iter().find(|plan| plan.name == name),
                 report: reports.get(name.as_str()).copied(),
                 stored: status.schedules.iter().find(|stored| stored.name == name),
@@ -638,7 +650,6 @@ fn schedules(
         Schedule::reported(
             &name,
             &Sources {
-                namespace: cluster.metadata.namespace.as_deref().unwrap_or_default(),
                 plan: None,
                 report: reports.get(name.as_str()).copied(),
                 stored,
@@ -698,7 +709,7 @@ mod tests {
 
     #[test]
     fn no_schedule_is_ok_or_has_a_next_run_while_no_agent_leads_or_can_take_over() {
-        let down = || Operator::Down(String::new());
+        let down = || Operator::Down(Message::default());
         for (operator, is_stored, known, reachable, expected) in [
             (Operator::Present, false, None, false, Health::Unknown),
             (Operator::Present, false, Some("b"), true, Health::Ok),

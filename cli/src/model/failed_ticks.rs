@@ -174,7 +174,7 @@ impl<'a> Repair<'a> {
                 .iter()
                 .find(|run| run.tick == range.last)
                 .filter(is_new);
-            parts.extend(result.map(|run| format!("{}: {}", run.reason, run.message)));
+            parts.extend(result.map(|run| run.failure().to_string()));
             if range.superseded {
                 parts.push(texts.may_be_covered.to_owned());
             }

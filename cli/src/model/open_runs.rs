@@ -58,7 +58,7 @@ mod tests {
         app.schedules[1].runs[0].start = Some(start);
         assert_eq!(open_until(&app, "restock").unwrap(), Some(start));
         assert_eq!(open_until(&app, "cleanup").unwrap(), None);
-        app.schedules[2].retry = Some("attempt 1 failed".to_owned());
+        app.schedules[2].retry = Some("attempt 1 failed".into());
         assert_eq!(open_until(&app, "cleanup").unwrap(), Some(now()));
     }
 

@@ -5,6 +5,9 @@ use std::fmt::{self, Display};
 use std::net::IpAddr;
 
 use cabloy_crds::agent_status::{AgentStatus, Problem, StartupState};
+use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::{ConditionType, ProblemKind};
 use cabloy_crds::termination::Termination;
 use cabloy_plan::pod_fault::{self, PodFault};
@@ -15,7 +18,6 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 use serde_with::SerializeDisplay;
 
-use crate::model::own_times::OwnTimes;
 use crate::model::run_log::log_container;
 
 /// Time for which the views mention the end of a container.
@@ -40,9 +42,6 @@ pub struct Pod {
     /// What the pod waits for, such as a startup task, and problems of its agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<PodProblem>,
-    /// Our times in these problems.
-    #[serde(skip)]
-    pub own_times: OwnTimes,
     /// The one of these problems that quotes Kubernetes.
     #[serde(skip)]
     pub fault: Option<PodFault>,
@@ -62,17 +61,23 @@ pub struct Pod {
 pub enum PodProblem {
     Kubernetes(PodFault),
     /// State of a startup task that the pod waits for.
-    Startup(String),
+    Startup(Message),
     Agent(Problem),
+}
+
+impl PodProblem {
+    pub fn message(&self) -> Message {
+        match self {
+            Self::Kubernetes(fault) => fault.message(),
+            Self::Startup(state) => state.clone(),
+            Self::Agent(problem) => message(problem),
+        }
+    }
 }
 
 impl Display for PodProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Kubernetes(fault) => fault.fmt(f),
-            Self::Startup(state) => f.write_str(state),
-            Self::Agent(problem) => f.write_str(&message(problem)),
-        }
+        f.write_str(self.message().sentence())
     }
 }
 
@@ -85,10 +90,13 @@ pub fn pod_problems(agent: &AgentStatus) -> Vec<PodProblem> {
             StartupState::Running => format!("runs, attempt {}", task.attempt),
             StartupState::Failed => "failed".to_owned(),
         };
-        let message = Some(&task.message)
-            .filter(|text| !text.is_empty())
-            .map_or_default(|text| format!(": {text}"));
-        Some(format!("startup task {} {text}{message}", task.name))
+        let colon = if task.message.is_empty() { "" } else { ": " };
+        Some(message![
+            "startup task ",
+            &task.name,
+            " {text}{colon}",
+            &task.message
+        ])
     });
     let problems = agent.problems.iter().filter(|problem| {
         problem.is_fault_of_pod()
@@ -120,7 +128,6 @@ pub fn pod(
     let mut problems = Vec::from_iter(fault.clone().map(PodProblem::Kubernetes));
     problems.extend(agent.into_iter().flat_map(pod_problems));
     Some(Pod {
-        own_times: agent.map_or(OwnTimes::These(Vec::new()), OwnTimes::of_agent),
         ready: status
             .iter()
             .flat_map(|status| status.conditions.iter().flatten())
@@ -133,7 +140,7 @@ pub fn pod(
         draining: pod.metadata.deletion_timestamp.is_some(),
         app_error: agent
             .filter(|agent| !agent.app.healthy)
-            .map(|agent| agent.app.message.clone().unwrap_or_default()),
+            .map(|agent| agent.app.message.as_deref().unwrap_or_default().to_owned()),
         problems,
         fault,
         ip: ip_of(pod),
@@ -150,7 +157,6 @@ pub fn ip_of(pod: &core::Pod) -> Option<IpAddr> {
 }
 
 /// Returns the message of a problem with its place, such as the address of a Redis server.
-pub fn message(problem: &Problem) -> String {
-    let place = problem.path.as_ref().map(|path| format!("{path}: "));
-    format!("{}{}", place.unwrap_or_default(), problem.message)
+pub fn message(problem: &Problem) -> Message {
+    Finding::from(problem).message
 }

@@ -5,13 +5,19 @@
 
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_status::AgentStatus;
+use cabloy_crds::diagnosis::reported::{self, Report};
 use cabloy_crds::diagnosis::{Finding, diagnose};
+use cabloy_crds::failed_ticks::FailedTicks;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::{ConditionStatus, ConditionType, ProblemKind, Source, Trait};
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::resource::RequestStatus;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::task_id::is_native;
+use cabloy_crds::task_id::{TaskId, is_native};
 use cabloy_crds::texts::{EN, fill};
+use cabloy_plan::pod_fault::PodFault;
 
 use crate::model::pod::Pod;
 use crate::model::schedule::Schedule;
@@ -22,7 +28,7 @@ pub enum Operator {
     /// Nothing shows that it is down.
     Present,
     /// It is down, as the message says. So its status may be old.
-    Down(String),
+    Down(Message),
     /// The agents run on this computer, without an operator.
     Absent,
 }
@@ -52,7 +58,7 @@ impl Observations<'_> {
                 .into_iter()
                 .filter(|finding| self.relies_on_status(finding.kind())),
         );
-        findings.extend(self.reported_by_agents());
+        self.add_reported(&mut findings);
         self.add_pod_fault(&mut findings);
         findings.extend(self.no_leader(&findings));
 
@@ -80,72 +86,72 @@ impl Observations<'_> {
         diagnose(findings, self.agents, need_leader.count())
     }
 
-    fn reported_by_agents(&self) -> Vec<Finding> {
-        let mut findings = Vec::new();
-        let mut startups = Vec::new();
-        for agent in self.agents {
-            let reported = agent.problems.iter();
-            for problem in reported.filter(|problem| self.relies_on_agents(problem.reason)) {
-                if matches!(
-                    problem.reason,
-                    ProblemKind::NativeStartupRunning | ProblemKind::TenantStarting
-                ) {
-                    let message = format!("{} (pod {})", problem.message, agent.pod);
-                    startups.push(Finding::new(problem.reason, message));
-                } else {
-                    findings.push(problem.into());
-                }
+    /// Adds what the agents know better than the status. That includes the fault of a pod whose app is unhealthy, which
+    /// the operator quotes up to a minute later.
+    fn add_reported(&self, findings: &mut Vec<Finding>) {
+        let reports: Vec<_> = self.agents.iter().map(|agent| self.report(agent)).collect();
+        for finding in reported::findings(&reports) {
+            if finding.pod.is_some() && !self.names_faulty_pod(findings) {
+                findings.retain(|known| known.kind() != finding.kind() || known.pod.is_some());
+                findings.push(finding);
+            } else if self.relies_on_agents(finding.kind()) {
+                findings.push(finding);
             }
         }
-        // This is the operator's order, in which pods in the same state are adjacent.
-        startups.sort_by(|one, other| one.message.cmp(&other.message));
-        findings.extend(startups);
-        findings
     }
 
-    /// Quotes the fault of one pod before the error of its agent. The operator does that too, but up to a minute later.
-    fn add_pod_fault(&self, findings: &mut Vec<Finding>) {
+    fn report<'a>(&'a self, status: &'a AgentStatus) -> Report<'a> {
+        let pod = self.pods.iter().find(|pod| pod.name == status.pod);
+        let is_replaced =
+            pod.is_some_and(|pod| !pod.newest) && self.pods.iter().any(|pod| pod.newest);
+        Report {
+            pod: &status.pod,
+            status,
+            fault: pod
+                .and_then(|pod| pod.fault.as_ref())
+                .map(PodFault::message),
+            // The last exit of each pod is a fact of its own.
+            termination: None,
+            may_be_restarting: false,
+            has_old_revision: is_replaced,
+            has_old_configuration: is_replaced,
+        }
+    }
+
+    fn faults(&self) -> impl Iterator<Item = (&Pod, &PodFault)> {
         // The pod of a Job has no revision.
-        let faults: Vec<_> = self
-            .pods
+        self.pods
             .iter()
             .filter(|pod| !pod.revision.is_empty())
             .filter_map(|pod| Some((pod, pod.fault.as_ref()?)))
-            .collect();
-        if findings
+    }
+
+    fn names_faulty_pod(&self, findings: &[Finding]) -> bool {
+        findings
             .iter()
             .filter_map(|finding| finding.pod.as_ref())
-            .any(|name| faults.iter().any(|(pod, _)| pod.name == *name))
-        {
+            .any(|name| self.faults().any(|(pod, _)| pod.name == *name))
+    }
+
+    /// Quotes the fault of one pod whose agent reports none, unless the status has it already.
+    fn add_pod_fault(&self, findings: &mut Vec<Finding>) {
+        if self.names_faulty_pod(findings) {
             return;
         }
-        let Some(&(pod, fault)) = faults
-            .iter()
+        let Some((pod, fault)) = self
+            .faults()
             .min_by_key(|(pod, _)| (!pod.newest, &pod.name))
         else {
             return;
         };
-
-        let command = fault.command.clone();
-        let fault = &fault.to_string();
-        let mut finding = Finding::new(ProblemKind::RollingOut, fault);
         let agent = self.agents.iter().find(|agent| agent.pod == pod.name);
-        let kind = ProblemKind::AppUnhealthy;
-        if let Some(problem) = agent
-            .iter()
-            .flat_map(|agent| &agent.problems)
-            .find(|problem| problem.reason == kind)
-        {
-            let symptom = Finding::from(problem);
-            findings.retain(|other| *other != symptom);
-            finding = Finding::new(kind, format!("{fault}; {}", symptom.message));
-        } else if agent.is_some_and(|agent| pod.ready || !agent.ready) {
-            // Otherwise only a probe fails, and the agent finds its app healthy.
-            finding = Finding::new(kind, fault);
-        }
-        finding.pod = Some(pod.name.clone());
-        finding.command = Some(command);
-        findings.push(finding);
+        // Otherwise its agent does not run yet, or only a probe fails.
+        let kind = if agent.is_some_and(|agent| pod.ready || !agent.ready) {
+            ProblemKind::AppUnhealthy
+        } else {
+            ProblemKind::RollingOut
+        };
+        findings.push(Finding::of_pod(kind, &pod.name, fault.message()));
     }
 
     fn relies_on_agents(&self, kind: ProblemKind) -> bool {
@@ -179,13 +185,15 @@ impl Observations<'_> {
             .iter()
             .filter_map(|schedule| schedule.evaluation.problem)
             .any(|kind| kind.has(Trait::Symptom));
-        let message = match self.operator {
-            Operator::Absent => "no agent leads: is the app running?",
-            Operator::Present if has_symptom && self.status.leader.is_none() => "no pod leads",
-            Operator::Down(_) if has_symptom && !self.agents.is_empty() => "no pod leads",
-            Operator::Present | Operator::Down(_) => return None,
+        let is_missed = match self.operator {
+            Operator::Absent => {
+                let message = "no agent leads: is the app running?";
+                return Some(Finding::new(ProblemKind::NoLeader, message));
+            }
+            Operator::Present => has_symptom && self.status.leader.is_none(),
+            Operator::Down(_) => has_symptom && !self.agents.is_empty(),
         };
-        Some(Finding::new(ProblemKind::NoLeader, message))
+        is_missed.then(|| reported::no_leader(self.agents, &[]))
     }
 }
 
@@ -201,7 +209,7 @@ fn stored(status: &CabloyClusterStatus) -> Vec<Finding> {
             .any(|finding| finding.reason == condition.reason);
         let finding = Finding {
             reason: condition.reason.clone(),
-            message: condition.message.clone(),
+            message: condition.message.as_str().into(),
             ..Finding::default()
         };
         let is_hint = condition.status == ConditionStatus::True && finding.is_hint();
@@ -221,10 +229,7 @@ fn of_schedule(schedule: &Schedule) -> Option<Finding> {
         Some(kind @ ProblemKind::NoPod) => Some(Finding::new(kind, &evaluation.message)),
         Some(kind) => Some(Finding::of_task(kind, name, &evaluation.message)),
         None => {
-            let last = schedule.failed_ticks.ranges.last()?.last;
-            let count = schedule.failed_ticks.count();
-            let ticks = fill(EN.ticks[usize::from(count != 1)], &[&count]);
-            let message = format!("{name}: {}", fill(EN.not_repeated, &[&ticks, &last]));
+            let message = message!["{name}: ", not_repeated(name, &schedule.failed_ticks)?];
             Some(Finding::of_task(
                 ProblemKind::TicksNotRepeated,
                 name,
@@ -232,6 +237,21 @@ fn of_schedule(schedule: &Schedule) -> Option<Finding> {
             ))
         }
     }
+}
+
+/// Counts the failed or missed ticks that have not run again. Only the history still has the unlisted ones.
+fn not_repeated(name: &str, failed: &FailedTicks) -> Option<Message> {
+    let task = TaskId::parse(name).whole().to_string();
+    let listed = failed.ranges.last().map(|range| {
+        let count = failed.count();
+        let ticks = fill(EN.ticks[usize::from(count != 1)], &[&count]);
+        message!["{ticks} failed or missed, up to ", range.last]
+            .suggesting(EN.to_repair, Remedy::RunFailed { task: task.clone() })
+    });
+    let unlisted = EN
+        .unlisted_ticks(failed.unlisted)
+        .map(|text| Message::from(text).suggesting("past runs", Remedy::History { task }));
+    (!failed.is_empty()).then(|| Message::join(listed.into_iter().chain(unlisted), "; "))
 }
 
 #[cfg(test)]
@@ -272,9 +292,12 @@ mod tests {
         let mut agent = leader();
         let problems = json!([{ "reason": kind, "message": "for 14s" }]);
         agent.problems = serde_json::from_value(problems).unwrap();
-        let expected = Finding::new(kind, format!("for 14s (pod {})", agent.pod));
+        let expected = Finding::new(
+            kind,
+            message![Message::quote("for 14s"), " (pod ", &agent.pod, ")"],
+        );
         let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
-        for operator in [Operator::Present, Operator::Down(String::new())] {
+        for operator in [Operator::Present, Operator::Down(Message::default())] {
             let app = app_with(&resource, Some(&pods()), &[], &agents, &operator, now());
             let running = shown(&app.diagnosis).filter(|finding| finding.kind() == kind);
             assert_eq!(running.collect::<Vec<_>>(), [&expected]);
@@ -305,7 +328,7 @@ mod tests {
             serde_json::from_value(json!([{ "reason": "AppUnhealthy", "message": "" }])).unwrap();
         let stored = [ProblemKind::WrongPassword];
         assert_eq!(
-            reasons(&stored, Some(agent), &Operator::Down(String::new())),
+            reasons(&stored, Some(agent), &Operator::Down(Message::default())),
             ["OperatorDown", "AppUnhealthy", "TickFailed"]
         );
     }
@@ -320,13 +343,21 @@ mod tests {
         pods[0].status =
             serde_json::from_value(json!({ "containerStatuses": [container] })).unwrap();
         let agents = BTreeMap::from([(agent.pod.clone(), agent)]);
-        let down = Operator::Down(String::new());
+        let down = Operator::Down(Message::default());
         let mut app = app_with(&shop(&json!({})), Some(&pods), &[], &agents, &down, now());
 
         app.diagnosis
             .retain(|finding| finding.kind() == ProblemKind::AppUnhealthy);
         let fault = app.pods[0].fault.as_ref().unwrap();
         assert_eq!(app.diagnosis.len(), 1);
-        assert_eq!(app.diagnosis[0].message, format!("{fault}; refused"));
+        let expected = message![
+            fault.message(),
+            "; ",
+            Message::quote("refused"),
+            " (pod ",
+            &fault.pod,
+            ")"
+        ];
+        assert_eq!(app.diagnosis[0].message, expected);
     }
 }

@@ -2,7 +2,7 @@
 
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
-use cabloy_crds::problem::{self, ConditionType};
+use cabloy_crds::problem::ConditionType;
 use cabloy_crds::redis_load::{ServerLoad, UNKNOWN};
 use serde::Serialize;
 
@@ -34,7 +34,7 @@ pub fn why_unknown(app: &App) -> String {
         (_, Some(why)) => why.clone(),
         _ if app.pods.is_empty() => "no pod leads, because none runs the agent".to_owned(),
         _ => match app.cause_of_outage() {
-            Some(cause) => format!("no pod leads: {}", cause.message),
+            Some(cause) => format!("no pod leads: {}", cause.message.sentence()),
             None => "no pod leads".to_owned(),
         },
     }
@@ -60,13 +60,8 @@ impl<'a> Advice<'a> {
             .find(|(_, edit)| edit.reason == problem.reason);
         let (message, edit) = if let Some((server, edit)) = reported {
             (format!("{server}: {}", edit.advice), Some(&*edit.edit))
-        } else if problem.kind().advice() == problem::Advice::Load
-            && let Some((advice, edit)) = problem.message.split_once(". Write ")
-        {
-            // No leader has answered, and the status of the resource has the edit only in this message.
-            (advice.to_owned(), Some(edit))
         } else {
-            (problem.message.clone(), None)
+            (problem.message.sentence().to_owned(), None)
         };
         Self {
             reason: &problem.reason,

@@ -1,6 +1,7 @@
 //! State of one schedule, for the terminal, the dashboard and JSON. This module does no I/O.
 
 use cabloy_crds::failed_ticks::FailedTicks;
+use cabloy_crds::message::Message;
 use cabloy_crds::{
     agent_config::Schedule as Plan,
     agent_status::{
@@ -21,8 +22,7 @@ use cabloy_engine::schedule::Timetable;
 use jiff::{Timestamp, tz::TimeZone};
 use serde::Serialize;
 
-use crate::format::zoned;
-use crate::model::own_times::OwnTimes;
+use crate::format::{in_zone, zoned};
 
 /// Number of coming ticks that are shown.
 const NEXT_TICKS: usize = 5;
@@ -32,9 +32,6 @@ const NEXT_TICKS: usize = 5;
 #[serde(rename_all = "camelCase")]
 pub struct Schedule {
     pub name: String,
-    /// Namespace of its app, for the commands in advice.
-    #[serde(skip)]
-    pub namespace: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Cron expression, or an interval such as `every 30s`.
@@ -56,9 +53,6 @@ pub struct Schedule {
     state: &'static str,
     #[serde(flatten, serialize_with = "serialize_problem")]
     pub evaluation: Evaluation,
-    /// Our times in the message of the evaluation.
-    #[serde(skip)]
-    pub own_times: OwnTimes,
     /// Who has suspended it, if that was done with `cabloy` or the dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspension: Option<Suspension>,
@@ -69,11 +63,11 @@ pub struct Schedule {
     pub next: Vec<Timestamp>,
     pub runs: Vec<RunStatus>,
     /// Progress of an open run whose first attempt did not succeed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retry: Option<String>,
-    /// Time of its next attempt.
-    #[serde(skip)]
-    pub retry_at: Option<Timestamp>,
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        serialize_with = "serialize_sentence"
+    )]
+    pub retry: Option<Message>,
     /// Number of ticks that wait for a run to finish.
     pub waiting: u64,
     /// Last results, newest first.
@@ -133,7 +127,6 @@ impl Past<'_> {
 
 /// What is known about a schedule, beside its spec.
 pub struct Sources<'a> {
-    pub namespace: &'a str,
     /// Settings with defaults. `None` if the operator refuses the resource.
     pub plan: Option<&'a Plan>,
     pub report: Option<&'a ScheduleStatus>,
@@ -187,15 +180,14 @@ impl Schedule {
         }
     }
 
-    /// Converts our times in a text that has the message of the evaluation.
-    pub fn in_zone(&self, text: &str, local: &TimeZone) -> String {
-        self.own_times.convert(text, &self.zone(local))
+    /// Returns the message of its evaluation, with the times in its zone.
+    pub fn sentence(&self, local: &TimeZone) -> String {
+        in_zone(&self.evaluation.message, &self.zone(local))
     }
 
     /// Describes the progress of a run that waits for its next attempt.
     pub fn retry_in(&self, local: &TimeZone) -> Option<String> {
-        let times = OwnTimes::These(Vec::from_iter(self.retry_at));
-        Some(times.convert(self.retry.as_ref()?, &self.zone(local)))
+        Some(in_zone(self.retry.as_ref()?, &self.zone(local)))
     }
 
     /// Returns the run whose failure is the problem of the schedule.
@@ -222,7 +214,6 @@ impl Schedule {
     /// Describes a schedule without its spec. A native schedule has none.
     pub fn reported(name: &str, sources: &Sources<'_>, now: Timestamp) -> Self {
         let Sources {
-            namespace,
             plan,
             report,
             stored,
@@ -267,7 +258,6 @@ impl Schedule {
         .contains(&evaluation.health)
             || !has_leader
             || evaluation.problem == Some(ProblemKind::ClockAhead);
-        let own_times = OwnTimes::of_evaluation(name, &evaluation, &status);
         let (when, every, time_zone) = match status.timetable {
             Some(NativeTimetable::Cron { pattern, time_zone }) => (pattern, None, time_zone),
             Some(NativeTimetable::Every(interval)) => {
@@ -278,7 +268,6 @@ impl Schedule {
         };
         Self {
             name: name.to_owned(),
-            namespace: namespace.to_string(),
             description: None,
             when,
             every,
@@ -294,7 +283,6 @@ impl Schedule {
             }),
             state: state_name(&evaluation, !status.results.is_empty()),
             evaluation,
-            own_times,
             suspension: None,
             is_suspended_by_manifest: false,
             next: match plan {
@@ -305,7 +293,6 @@ impl Schedule {
             },
             runs: status.runs,
             retry: status.retry,
-            retry_at: status.retry_at,
             waiting: status.waiting,
             results: status.results,
             missed_ticks: status.missed_ticks,
@@ -409,6 +396,14 @@ fn state_name(evaluation: &Evaluation, has_results: bool) -> &'static str {
     }
 }
 
+#[expect(clippy::ref_option, reason = "serde needs it")]
+fn serialize_sentence<S: serde::Serializer>(
+    message: &Option<Message>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    message.as_ref().map(Message::sentence).serialize(to)
+}
+
 /// Writes the field `problem`, if there is one.
 fn serialize_problem<S: serde::Serializer>(
     evaluation: &Evaluation,
@@ -418,7 +413,7 @@ fn serialize_problem<S: serde::Serializer>(
     if let Some(reason) = evaluation.problem {
         fields["problem"] = serde_json::json!({
             "reason": reason,
-            "message": evaluation.message,
+            "message": evaluation.message.sentence(),
             "tick": evaluation.tick,
         });
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::CabloyCluster;
+use cabloy_crds::remedy::Place;
 use cabloy_plan::{WorkloadRef, agent_update_advice};
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
 
 use crate::model::app::App;
-use crate::terminal;
 
 pub fn chart_version(operator: &Deployment) -> Option<&str> {
     operator
@@ -44,7 +44,12 @@ pub fn describe_agents(app: &App) -> String {
 }
 
 /// Returns the commands that bring the operator's version, if an agent has another one.
-pub fn update_commands(resource: &CabloyCluster, app: &App, operator: &str) -> Option<String> {
+pub fn update_commands(
+    resource: &CabloyCluster,
+    app: &App,
+    operator: &str,
+    place: &Place,
+) -> Option<String> {
     let staying = app.pods.iter().filter(|pod| !pod.draining);
     if staying
         .filter_map(|pod| pod.agent_version.as_deref())
@@ -52,12 +57,12 @@ pub fn update_commands(resource: &CabloyCluster, app: &App, operator: &str) -> O
     {
         return None;
     }
-    let advice = update_advice(resource, app);
+    let advice = update_advice(resource, place);
     Some(format!("A deploy keeps them. To get {operator}, {advice}"))
 }
 
 /// Returns what gives all workloads the operator's agent. It ends with a command for the user's context.
-pub fn update_advice(resource: &CabloyCluster, app: &App) -> String {
+pub fn update_advice(resource: &CabloyCluster, place: &Place) -> String {
     let workloads: Vec<_> = resource
         .spec
         .workloads
@@ -67,9 +72,6 @@ pub fn update_advice(resource: &CabloyCluster, app: &App) -> String {
             name: workload.name.clone(),
         })
         .collect();
-    let advice = agent_update_advice(&resource.spec, &app.namespace, &workloads);
-    match &app.context {
-        Some(context) => format!("{advice} --context {}", terminal::quoted(context)),
-        None => advice,
-    }
+    let advice = agent_update_advice(&resource.spec, &workloads);
+    advice.line(place).unwrap_or(advice.purpose)
 }

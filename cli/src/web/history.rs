@@ -115,7 +115,7 @@ pub fn run(w: &'static Words, row: &Row, due: String, zone: &TimeZone) -> Run {
                     None => ticks,
                 }
             }
-            Verdict::Cancelled => row.message.clone(),
+            Verdict::Cancelled => row.message.to_string(),
             Verdict::Done | Verdict::Failed | Verdict::Unknown => {
                 w.explain(&row.reason, &one_line(&row.message))
             }

@@ -10,8 +10,9 @@ use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
 use cabloy_crds::diagnosis::shown;
 use cabloy_crds::history::History;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::remedy::Place;
 use cabloy_crds::resource::StartupStatus;
-use cabloy_crds::schedule_state::{Health, Place};
+use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::fill;
@@ -26,7 +27,6 @@ use super::layout::Page;
 use super::widgets::{Choice, result_style, run_link, times};
 use crate::format::zoned;
 use crate::model::app::{App, AppState, MoveBar};
-use crate::model::own_times::OwnTimes;
 use crate::model::schedule::{Past, Schedule};
 
 type View<'a> = ScheduleView<'a, Schedule>;
@@ -185,10 +185,10 @@ impl AppsPage {
                 class,
                 state,
                 message: match shown(&app.diagnosis).next() {
-                    Some(finding) => {
-                        let times = app.own_times(finding);
-                        w.advised(&finding.reason, &times.convert(&finding.text(w), zone))
-                    }
+                    Some(finding) => w.advised(
+                        &finding.reason,
+                        &app.sentence(finding, &finding.text(w), zone),
+                    ),
                     None if app.state == AppState::NotReady => app.message.clone(),
                     None => String::new(),
                 },
@@ -342,23 +342,27 @@ fn state(w: &'static Words, health: Health) -> (&'static str, &'static str) {
 }
 
 /// Returns the state of a schedule that needs attention, with its cause. Otherwise it counts the failed ticks.
-fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone) -> String {
+fn why(w: &'static Words, schedule: &Schedule, local: &TimeZone, place: &Place) -> String {
     if !schedule.evaluation.needs_attention() {
         return schedule.not_repeated(w, local).unwrap_or_default();
     }
     let (_, state) = state(w, schedule.evaluation.health);
-    let cause = cause(w, schedule, local).map(|cause| format!("{}{cause}", w.colon));
+    let cause = cause(w, schedule, local, place).map(|cause| format!("{}{cause}", w.colon));
     format!("{state}{}", cause.unwrap_or_default())
 }
 
 /// Explains why a schedule needs attention, or why its run is retried.
-fn cause(w: &Words, schedule: &Schedule, local: &TimeZone) -> Option<String> {
+fn cause(w: &Words, schedule: &Schedule, local: &TimeZone, place: &Place) -> Option<String> {
     let evaluation = &schedule.evaluation;
     let message = if let Some(failed) = schedule.failed_run() {
         w.explain(&failed.reason, &failed.message)
     } else {
-        let place = Place::Namespace(&schedule.namespace);
-        schedule.in_zone(&evaluation.advice(&schedule.name, place), local)
+        [
+            vec![schedule.sentence(local)],
+            evaluation.message.commands(place),
+        ]
+        .concat()
+        .join("\n")
     };
     Some(w.advised(evaluation.problem.map_or("", ProblemKind::as_str), &message))
         .filter(|text| !text.is_empty())
@@ -490,8 +494,7 @@ fn task(w: &'static Words, task: &StartupStatus, zone: &TimeZone) -> Task {
         detail: String::new(),
         link: None,
         is_finished: matches!(task.state, StartupState::Done | StartupState::Failed),
-        message: OwnTimes::of_startups(std::slice::from_ref(task))
-            .convert(task.message.as_deref().unwrap_or_default(), zone),
+        message: crate::format::in_zone(&task.message, zone),
         // A task that runs once per pod has no revision.
         can_repeat: task
             .revision

@@ -55,9 +55,9 @@ impl Log {
         }
     }
 
-    pub fn add(&mut self, excerpt: &Excerpt, entry: Entry) {
+    pub fn add(&mut self, excerpt: &Excerpt, entry: Entry, zone: &TimeZone) {
         match entry {
-            Entry::Remark(text) => self.remarks.push(text),
+            Entry::Remark(text) => self.remarks.push(crate::format::in_zone(&text, zone)),
             Entry::Line { text, .. } if excerpt.pod.is_some() => self.lines.push_back(text),
             Entry::Line { pod, text } => self.lines.push_back(format!("[{pod}] {text}")),
         }
@@ -194,6 +194,7 @@ mod tests {
                     pod: String::new(),
                     text,
                 },
+                &TimeZone::UTC,
             );
         }
         log.finish(page().w, &app, Coverage::Complete);

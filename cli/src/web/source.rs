@@ -22,7 +22,7 @@ use crate::cluster::logs::Cursors;
 use crate::cluster::queues::{failed_jobs_path, jobs_path, queues_path};
 use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
-use crate::format::{in_zone, local_zone};
+use crate::format::local_zone;
 use crate::model::app::{self, App};
 use crate::model::jobs::request_arguments;
 use crate::model::run_log::Excerpt;
@@ -378,17 +378,14 @@ impl Source {
         }
         let excerpt = Excerpt::of_row(row);
         let cluster = self.locate(cluster, &self.key(app));
-        let mut take = |entry| log.add(&excerpt, entry);
+        let zone = app.zone_of(name, &local_zone());
+        let mut take = |entry| log.add(&excerpt, entry, &zone);
         let mut cursors = Cursors::new();
         let read = cluster.logs(&app.name, &excerpt, &mut cursors, &mut take);
         match tokio::time::timeout(LONG_TIMEOUT, read).await {
             Ok(Ok(coverage)) => log.finish(w, app, coverage),
             Ok(Err(failure)) => log.remarks.push(failure.to_string()),
             Err(_) => log.remarks.push(w.log_too_long.to_owned()),
-        }
-        let zone = app.zone_of(name, &local_zone());
-        for remark in &mut log.remarks {
-            *remark = in_zone(remark, &zone);
         }
         log
     }

@@ -31,6 +31,7 @@ pub use tracing::Tracing;
 
 use crate::files::format::Format;
 use crate::model::adoption::{Adoption, ClientStates};
+use crate::model::agent_token::AgentToken;
 use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
@@ -66,6 +67,8 @@ pub struct AgentFile {
     pub installation: Option<Installation>,
     /// Resource that the operator has built the file from.
     pub resource: Option<Resource>,
+    /// Token for which the port shows the app's texts. Without one, as from an operator of 0.6.0, it shows them to all.
+    pub agent_token: Option<AgentToken>,
     /// Connections that agents test.
     #[serde(rename = "unproved", default, skip_serializing_if = "is_default")]
     pub unverified: Vec<Unverified>,

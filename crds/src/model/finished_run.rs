@@ -3,6 +3,8 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::message::Message;
+
 /// Reason of a cancelled run. [`ReportedVerdict`] has no such value, so readers recognize the run by this reason.
 pub const CANCELLED: &str = "Cancelled";
 
@@ -23,9 +25,9 @@ pub struct FinishedRun {
     /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
-    /// Shortened message of the app.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub message: String,
+    /// How it has failed, with the start of the app's error.
+    #[serde(flatten, skip_serializing_if = "str::is_empty")]
+    pub message: Message,
     /// Number of attempts.
     pub attempts: u32,
     /// Time at which the run finished.
@@ -47,7 +49,7 @@ impl FinishedRun {
             backfill: None,
             verdict: Verdict::Done,
             reason: String::new(),
-            message: String::new(),
+            message: Message::default(),
             attempts: 1,
             at,
             pod: None,
@@ -65,6 +67,12 @@ impl FinishedRun {
     #[must_use]
     pub fn has_failed(&self) -> bool {
         self.verdict.is_failure()
+    }
+
+    /// Returns the reason of the failure, and then its message.
+    #[must_use]
+    pub fn failure(&self) -> Message {
+        crate::message![&self.reason, ": ", &self.message]
     }
 
     /// Returns whether a person asked for the run.

@@ -6,6 +6,9 @@
 
 use std::fmt;
 
+use super::message::Message;
+use super::remedy::Remedy;
+
 /// A pod whose agent has fallen silent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct LostPod {
@@ -17,21 +20,14 @@ pub struct LostPod {
 }
 
 impl LostPod {
-    /// Returns the command that declares the pod ended, so that the work continues.
+    /// Adds the remedy that declares the pod ended, so that the work continues.
     #[must_use]
-    pub fn command(&self, namespace: &str) -> String {
-        format!(
-            "kubectl delete pod {} --force --namespace {namespace}",
-            self.pod
-        )
-    }
-
-    /// Returns the command, with what a person must check before.
-    #[must_use]
-    pub fn advice(&self, namespace: &str) -> String {
-        format!(
-            "if the pod hangs or its node is lost, make sure that it has stopped, and run: {}",
-            self.command(namespace)
+    pub fn suggest_deletion(&self, message: Message) -> Message {
+        message.suggesting(
+            "if the pod hangs or its node is lost, make sure that it has stopped, and run",
+            Remedy::ForceDeletePod {
+                pod: self.pod.clone(),
+            },
         )
     }
 }

@@ -102,8 +102,6 @@ pub enum Trait {
     Urgent,
     /// It is a hint that can cost data or delay work, so the status shows it too.
     Caution,
-    /// Its message has times, and quotes nobody. So views show each time in the reader's zone.
-    OwnTimes,
     /// It makes pods crash, so it comes before their faults.
     EndsPods,
 }
@@ -374,7 +372,7 @@ problems! {
         /// The first pod of a new image gets two minutes to begin.
         ///
         /// Wait. If the migration hangs, and the edit would repair that, delete the pod that the message names.
-        AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress, OwnTimes];
+        AwaitingMigration: Transient, Pods, Operator, ClusterNotReady, None, [Progress];
         /// Pods are being replaced.
         ///
         /// Wait, because this usually ends by itself. If it lasts, run `cabloy doctor`.
@@ -433,12 +431,12 @@ problems! {
         ///
         /// Read its log, and look for locks in the database. If it hangs, delete the pod that the message names. See
         /// `docs/guides/migrations.md#if-the-migration-fails`.
-        StartupSlow: Warning, App, Agent, WorkAtRisk, None, [OwnTimes];
+        StartupSlow: Warning, App, Agent, WorkAtRisk, None;
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
-        StartupSilent: Warning, App, Agent, WorkAtRisk, None, [OwnTimes];
+        StartupSilent: Warning, App, Agent, WorkAtRisk, None;
         /// A pod has pulled a new build under an old image tag outside a rollout, so a startup task has not run for it.
         ///
         /// Run `kubectl rollout restart`, which runs the task. See `docs/guides/migrations.md#image-tags`.
@@ -448,7 +446,7 @@ problems! {
         ///
         /// Read the app's log for requests that failed, and retry the failed jobs. See
         /// `docs/reference/workloads.md#new-workloads`.
-        StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent, OwnTimes];
+        StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
         /// A pod runs a startup that the app itself declares, such as a migration by `fileVersion`. Or it waits for
         /// the lock of that startup.
         ///
@@ -529,7 +527,7 @@ problems! {
         ///
         /// Check the work of the runs around that time. A lock server needs `appendonly yes` and `appendfsync always`
         /// to keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
-        StateLost: Warning, Redis, Agent, WorkAtRisk, None, [OwnTimes];
+        StateLost: Warning, Redis, Agent, WorkAtRisk, None;
         /// Most lock servers have lost their data, and some are unreachable. The election waits until all lock servers
         /// can be reached.
         ///
@@ -643,7 +641,7 @@ problems! {
         ///
         /// If the agent was `OOMKilled`, raise `agent.resources.limits.memory`. See
         /// `docs/reference/limits.md#optional-tasks` and `docs/reference/limits.md#raise-the-memory`.
-        AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None, [OwnTimes];
+        AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None;
         /// A pod still leads or has an open run, although it should have ended. Its node is probably lost.
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
@@ -746,16 +744,16 @@ problems! {
         ///
         /// Make sure that the pod has stopped, and then run the command in the message, which deletes it. See
         /// `docs/guides/troubleshooting.md#a-node-is-lost`.
-        RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
+        RunSilent: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A run has taken three times as long as the last success, and at least five minutes. Without a recent success,
         /// the limit is one hour. The schedule shows `OVERDUE`, with "has been running since".
         ///
         /// Read its log. If it hangs, end it with `cabloy cancel NAME`. See `docs/reference/commands.md#cancel-a-run`.
-        RunSlow: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
+        RunSlow: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
         /// Run it with the command that `cabloy status` prints. See `docs/reference/runs.md#missed-ticks`.
-        TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
+        TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick is due, and nothing shows that it has started.
         ///
         /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once. See
@@ -765,7 +763,7 @@ problems! {
         /// ahead".
         ///
         /// Correct the clock, and then run `cabloy rewind`. See `docs/reference/runs.md#clocks`.
-        ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [OwnTimes];
+        ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// The workloads have no pod that could run schedules.
         ///
         /// Scale a workload up.
@@ -786,7 +784,7 @@ problems! {
         /// and makes no condition False.
         ///
         /// Run `cabloy suspend NAME` again if a schedule must not run. Deploy without `kubectl replace --force`.
-        SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent, OwnTimes];
+        SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent];
         /// A schedule is disabled until it is edited. The app has answered its call with status 410.
         ///
         /// Edit the schedule, or remove it.
@@ -853,7 +851,7 @@ problems! {
     ///
     /// Repeat them with `cabloy run NAME --failed`, or dismiss them. See
     /// `docs/reference/runs.md#failed-or-missed-ticks`.
-    TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None, [OwnTimes];
+    TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None;
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::message::Message;
 use crate::model::problem::{ProblemKind, Severity, Source};
 
 /// Problem that needs attention.
@@ -10,8 +11,9 @@ use crate::model::problem::{ProblemKind, Severity, Source};
 pub struct Problem {
     /// Kind of the problem.
     pub reason: ProblemKind,
-    /// Description of the problem. It never contains secrets.
-    pub message: String,
+    /// What has happened, and what helps. It never contains secrets.
+    #[serde(flatten)]
+    pub message: Message,
     /// Location of the problem: a file, a field of a file, or the address of a server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,

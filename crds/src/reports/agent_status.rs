@@ -14,6 +14,7 @@ use crate::model::agent_version;
 use crate::model::failed_ticks::FailedTicks;
 pub use crate::model::finished_run::{FinishedRun, Verdict};
 use crate::model::lost_pod::LostPod;
+use crate::model::message::{Message, json};
 use crate::model::role_move::RoleMoveProgress;
 use crate::model::switchover::SwitchoverProgress;
 use crate::syntax::is_default;
@@ -265,7 +266,8 @@ pub struct AppStatus {
     /// Whether the app passes its health check.
     pub healthy: bool,
     /// Error of the last failed check.
-    pub message: Option<String>,
+    #[serde(flatten, with = "json::message")]
+    pub message: Option<Message>,
     /// Kind of failure of the last check. Absent if it succeeded, or if there was none yet.
     pub failure: Option<AppFailure>,
     /// Port of the app, if the last check succeeded.
@@ -423,10 +425,8 @@ pub struct ScheduleStatus {
     /// Tick that is due, but has not reached its target.
     pub delayed: Option<DelayedTick>,
     /// Progress of an open run whose first attempt did not succeed.
-    pub retry: Option<String>,
-    /// Time of the next attempt that `retry` names.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub retry_at: Option<Timestamp>,
+    #[serde(flatten, with = "json::retry")]
+    pub retry: Option<Message>,
     /// What the leader has done about requests.
     pub requests: Option<RequestReport>,
     /// Timetable of a native schedule. The resource has those of the others.
@@ -533,7 +533,8 @@ pub struct DelayedTick {
     /// Time at which the tick was due.
     pub due: Timestamp,
     /// Reason why it waits.
-    pub cause: String,
+    #[serde(flatten, with = "json::cause")]
+    pub cause: Message,
 }
 
 /// Run that finished after its schedule was renamed or removed.
@@ -626,8 +627,8 @@ pub struct StartupStatus {
     #[serde(rename = "timedOut", default, skip_serializing_if = "is_default")]
     pub is_blocked: bool,
     /// What the task waits for, or the error of the last attempt.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub message: String,
+    #[serde(flatten, skip_serializing_if = "str::is_empty")]
+    pub message: Message,
 }
 
 /// State of a startup task. `Pending`: it waits for a leader, for another task or for its next attempt. `Running`: an
@@ -656,7 +657,7 @@ mod tests {
     fn only_a_login_without_an_error_verifies_a_connection() {
         let refused = Problem {
             reason: ProblemKind::WrongPassword,
-            message: String::new(),
+            message: "".into(),
             path: None,
         };
         for (partial, error, expected) in [

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 pub use crate::model::finished_run::Verdict;
+use crate::model::message::Message;
 use crate::reports::agent_status::{FinishedRun, MissedTicks};
 
 /// Maximum size of the output of a run, in bytes.
@@ -59,9 +60,9 @@ pub struct Row {
     /// Kind of the failure in `CamelCase`. Empty if the run succeeded.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
-    /// Shortened message of the app.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub message: String,
+    /// How it has failed, with the start of the app's error.
+    #[serde(flatten, skip_serializing_if = "str::is_empty")]
+    pub message: Message,
     /// Start of the app's answer, if `history.output` is set.
     pub output: Option<String>,
 }
@@ -85,7 +86,7 @@ impl Row {
             pod: None,
             result,
             reason: String::new(),
-            message: String::new(),
+            message: Message::default(),
             output: None,
         }
     }
@@ -97,7 +98,7 @@ impl Row {
             tick: Some(last),
             ticks: (ticks > 1).then_some(ticks),
             reason: "TicksMissed".to_owned(),
-            message: "no agent could start it in time".to_owned(),
+            message: "no agent could start it in time".into(),
             ..Self::new(Verdict::Missed, last)
         }
     }

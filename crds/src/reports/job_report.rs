@@ -9,10 +9,12 @@ use super::agent_status::Problem;
 use super::queue_report::{
     FailedJob, FailedJobs, JobDetails, JobFailure, QueueCounts, StallingJob,
 };
+use crate::message;
+use crate::message::Message;
 use crate::native_requests::JobSelector;
 use crate::problem::ProblemKind;
+use crate::remedy::{JobName, Remedy};
 use crate::syntax::is_default;
-use crate::syntax::shell::quoted;
 
 /// Response of `/queues/jobs`. It has no data of any job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,12 +113,6 @@ impl From<FailedJobs> for Jobs {
     }
 }
 
-/// Returns the options with which a command in a message reaches its app. Another app may have a job with the same id.
-#[must_use]
-pub fn app_options(namespace: &str, app: &str) -> String {
-    format!(" --namespace {namespace} --app {app}")
-}
-
 impl QueueCounts {
     /// Returns the selector of one of its jobs.
     #[must_use]
@@ -129,25 +125,35 @@ impl QueueCounts {
         }
     }
 
-    /// Returns the warning about its job that keeps stalling. [`app_options`] end its command.
+    /// Returns the warning about its job that keeps stalling.
     #[must_use]
-    pub fn stalling_warning(&self, options: &str) -> Option<Problem> {
-        let job = self.stalling.as_ref()?;
+    pub fn stalling_warning(&self) -> Option<Problem> {
         let StallingJob {
-            id, stalls, others, ..
-        } = job;
-        let cancel = self.job(id, job.tenant.as_deref()).arguments();
+            id,
+            tenant,
+            stalls,
+            others,
+        } = self.stalling.as_ref()?;
+        let stalled = message![
+            "job ",
+            Message::quote(id),
+            " has stalled {stalls} times, and "
+        ];
         let message = if *others == 0 {
-            format!(
-                "job {id} has stalled {stalls} times, and may be what ends the app's process: let \
-                 it fail with cabloy cancel {cancel}{options}"
-            )
+            let job = self.job_name(id, tenant.as_deref());
+            stalled
+                .then("may be what ends the app's process")
+                .suggesting("let it fail", Remedy::CancelJob { job })
         } else {
-            format!(
-                "job {id} has stalled {stalls} times, and {others} more with it. One of them may \
-                 end the app's process: list them with cabloy queues {}{options}, and let that \
-                 one fail with cabloy cancel",
-                quoted(&self.name)
+            message![
+                stalled,
+                "{others} more with it. One of them may end the app's process: cancel that one"
+            ]
+            .suggesting(
+                "list them",
+                Remedy::Jobs {
+                    queue: self.name.clone(),
+                },
             )
         };
         Some(self.problem(ProblemKind::JobStalling, message))
@@ -155,19 +161,22 @@ impl QueueCounts {
 
     /// Returns the hint about its job behind which others wait.
     #[must_use]
-    pub fn long_job_hint(&self, options: &str) -> Option<Problem> {
+    pub fn long_job_hint(&self) -> Option<Problem> {
         let job = self.long_job.as_ref()?;
         // Each change of the text is a write of the resource's status.
         let age = match job.seconds / 60 {
             minutes @ ..120 => format!("{minutes} minutes"),
             minutes => format!("{} hours", minutes / 60),
         };
-        let message = format!(
-            "job {} has run for {age}, and other jobs wait behind it: see cabloy queues \
-             {}{options}",
-            job.id,
-            self.job(&job.id, job.tenant.as_deref()).arguments()
-        );
+        let remedy = Remedy::Job {
+            job: self.job_name(&job.id, job.tenant.as_deref()),
+        };
+        let message = message![
+            "job ",
+            Message::quote(&job.id),
+            " has run for {age}, and other jobs wait behind it"
+        ]
+        .suggesting("see it", remedy);
         Some(self.problem(ProblemKind::LongJob, message))
     }
 
@@ -177,7 +186,15 @@ impl QueueCounts {
         format!("queues.{}", self.name)
     }
 
-    fn problem(&self, reason: ProblemKind, message: String) -> Problem {
+    fn job_name(&self, id: &str, tenant: Option<&str>) -> JobName {
+        JobName {
+            queue: self.name.clone(),
+            tenant: tenant.map(str::to_owned),
+            id: id.to_owned(),
+        }
+    }
+
+    fn problem(&self, reason: ProblemKind, message: Message) -> Problem {
         Problem {
             reason,
             message,
@@ -195,7 +212,7 @@ mod tests {
 
     #[test]
     fn the_problem_of_a_job_has_its_id_and_the_command_for_it() {
-        let options = app_options("prod", "shop");
+        let place = crate::remedy::Place::of_app("prod", "shop");
         let mut queue: QueueCounts = serde_json::from_value(json!({
             "name": "shop.image",
             "stalling": {"id": "-6fb", "tenant": "-", "stalls": 3},
@@ -203,21 +220,29 @@ mod tests {
         }))
         .unwrap();
         assert_eq!(
-            queue.stalling_warning(&options).unwrap().message,
-            "job -6fb has stalled 3 times, and may be what ends the app's process: let it fail \
-             with cabloy cancel shop.image --job=-6fb --tenant=- --namespace prod --app shop"
+            queue
+                .stalling_warning()
+                .unwrap()
+                .message
+                .written_for(&place),
+            "job -6fb has stalled 3 times, and may be what ends the app's process; let it fail: \
+             cabloy cancel --tenant=- --namespace prod --app shop -- shop.image -6fb"
         );
         assert_eq!(
-            queue.long_job_hint(&options).unwrap().message,
-            "job 42 has run for 119 minutes, and other jobs wait behind it: see cabloy queues \
+            queue.long_job_hint().unwrap().message.written_for(&place),
+            "job 42 has run for 119 minutes, and other jobs wait behind it; see it: cabloy queues \
              shop.image 42 --namespace prod --app shop"
         );
         // The job with the most stalls may be innocent.
         queue.stalling.as_mut().unwrap().others = 2;
-        let message = queue.stalling_warning(&options).unwrap().message;
+        let message = queue
+            .stalling_warning()
+            .unwrap()
+            .message
+            .written_for(&place);
         assert!(
-            message.contains("and 2 more with it") && !message.contains("--job="),
-            "{message}"
+            message.contains("and 2 more with it") && !message.contains("cabloy cancel"),
+            "{message:?}"
         );
     }
 

@@ -27,7 +27,7 @@ pub fn each_problem<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Pr
         reason: ProblemKind::Other,
         message: "a newer version reports a problem that this one cannot read: update the \
                   operator, the agents and cabloy to the same version"
-            .to_owned(),
+            .into(),
         path: None,
     };
     let items = Vec::<Value>::deserialize(deserializer)?;

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::model::finished_run::{FinishedRun, Verdict};
+use crate::model::message::Message;
 use crate::reports::history::Row;
 
 /// Reasons of the results that the end of an app can cause.
@@ -32,7 +33,8 @@ pub struct Termination {
     /// Name of the pod.
     pub pod: String,
     /// Cause for people, with Kubernetes' own reason.
-    pub message: String,
+    #[serde(flatten)]
+    pub message: Message,
 }
 
 /// Returns whether the end of an app can cause a result with this reason.
@@ -92,8 +94,8 @@ fn find<'a>(
 }
 
 impl Termination {
-    fn before(&self, symptom: &str) -> String {
-        format!("{} ({symptom})", self.message)
+    fn before(&self, symptom: &Message) -> Message {
+        crate::message![&self.message, " (", symptom, ")"]
     }
 }
 

@@ -16,7 +16,6 @@ pub struct History {
     /// Maximum age of a run. Default 720h, except for the last ten runs.
     #[x_kube(validation = between("1s", "8760h"))]
     pub max_age: Option<Duration>,
-    /// Keep the first 1 KiB of each answer of the app. All who can reach port 7070 of a pod can read it. Default
-    /// `false`.
+    /// Keep the first 1 KiB of each answer of the app. Default `false`.
     pub output: Option<bool>,
 }

@@ -46,7 +46,8 @@ pub struct Receiver {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 500), inner(length(max = 63)))]
     pub schedules: Vec<String>,
-    /// Set it to false to keep error messages of the app and of Redis out of the messages. Default `true`.
+    /// Set it to true to send the app's own text too, such as its errors and the ids of its jobs. That may have data
+    /// of customers. Default `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<bool>,
     /// People whom messages about problems mention: user ids, or `all`. DingTalk and WeCom also take mobile numbers.

@@ -5,7 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::Finding;
+use crate::model::agent_token::AgentToken;
 use crate::model::finished_run::ReportedVerdict;
+use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
 use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
@@ -67,6 +69,8 @@ pub struct CabloyClusterStatus {
     pub startups: Vec<StartupStatus>,
     /// State of the guard of native schedules.
     pub native_schedules: Option<NativeSchedulesStatus>,
+    /// Value of the header `Cabloy-Token`, without which port 7070 of the agents leaves out the app's errors.
+    pub agent_token: Option<AgentToken>,
 }
 
 /// `observedGeneration` that the API server shows until an operator writes the status.
@@ -205,7 +209,8 @@ pub struct RedlockMoveStatus {
     /// New masters, as `host:port/db`.
     pub to: Vec<String>,
     /// Step that the move waits for.
-    pub message: String,
+    #[serde(flatten)]
+    pub message: Message,
 }
 
 /// Move of a role's data to another server.
@@ -290,7 +295,8 @@ pub struct ScheduleProblem {
     /// Kind of the problem, such as `TicksMissed`.
     pub reason: String,
     /// Description of the problem.
-    pub message: String,
+    #[serde(flatten)]
+    pub message: Message,
     /// Tick that was missed or has failed, in RFC 3339.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tick: Option<String>,
@@ -320,7 +326,7 @@ impl ScheduleStatus {
         Some(FinishedRun {
             verdict: self.last_result?.with_reason(reason),
             reason: reason.to_owned(),
-            message: message.to_owned(),
+            message: Message::quote(message),
             attempts: 0,
             ..FinishedRun::done(tick)
         })
@@ -363,7 +369,8 @@ pub struct StartupStatus {
     /// Number of the attempt.
     pub attempt: Option<i32>,
     /// Reason why the task waits or has failed.
-    pub message: Option<String>,
+    #[serde(flatten, skip_serializing_if = "str::is_empty")]
+    pub message: Message,
     /// Deadline of the attempt for which the task waits, or time of its next one, in RFC 3339.
     pub until: Option<String>,
 }

@@ -6,7 +6,10 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Evaluation, Health, Stored};
+use crate::message;
+use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
+use crate::model::remedy::Remedy;
 use crate::reports::agent_status::ScheduleStatus;
 
 /// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
@@ -30,8 +33,8 @@ pub fn is_ahead(time: Timestamp, now: Timestamp) -> bool {
     time.duration_since(now) > TOLERANCE
 }
 
-pub(super) fn overdue(name: &str, due: Timestamp, cause: &str) -> Evaluation {
-    let message = format!("{name} is overdue since {due}: {cause}");
+pub(super) fn overdue(name: &str, due: Timestamp, cause: impl Into<Message>) -> Evaluation {
+    let message = message!["{name} is overdue since ", due, ": ", cause];
     Evaluation::problem(Health::Overdue, ProblemKind::TickOverdue, message)
 }
 
@@ -44,10 +47,12 @@ pub(super) fn timing_problem(
     let last_end = || report.results.first().map(|run| run.at);
     let handled = report.handled_until.or_else(last_end);
     if let Some(handled) = handled.filter(|handled| is_ahead(*handled, now)) {
-        let message = format!(
-            "{name} runs no tick before {}, because the clock of Redis is or was ahead",
-            handled.round(jiff::Unit::Second).unwrap_or(handled)
-        );
+        let message = message![
+            "{name} runs no tick before ",
+            handled.round(jiff::Unit::Second).unwrap_or(handled),
+            ", because the clock of Redis is or was ahead"
+        ]
+        .suggesting("when the clock is right", Remedy::Rewind);
         let kind = ProblemKind::ClockAhead;
         return Some(Evaluation::problem(Health::Overdue, kind, message));
     }

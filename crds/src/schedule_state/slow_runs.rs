@@ -3,7 +3,10 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Evaluation, Health};
+use crate::message;
+use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
+use crate::model::remedy::Remedy;
 use crate::reports::agent_status::{ScheduleStatus, Verdict};
 
 /// A run is slow when it has taken this many times as long as the last success.
@@ -36,7 +39,17 @@ pub(super) fn slow_run(name: &str, report: &ScheduleStatus, now: Timestamp) -> O
     if now.duration_since(start) <= limit.max(SHORTEST) {
         return None;
     }
-    let message = format!("{name} has been running since {start:.0}, {comparison}");
+    let message = message![
+        "{name} has been running since ",
+        Message::second(start),
+        ", {comparison}"
+    ]
+    .suggesting(
+        "if it hangs",
+        Remedy::Cancel {
+            task: name.to_owned(),
+        },
+    );
     Some(Evaluation::problem(
         Health::Overdue,
         ProblemKind::RunSlow,
@@ -46,11 +59,18 @@ pub(super) fn slow_run(name: &str, report: &ScheduleStatus, now: Timestamp) -> O
 
 /// Describes the attempt at a startup task that `pod` has started at `start`, if it is slow.
 #[must_use]
-pub fn describe_slow_startup(start: Timestamp, pod: &str, now: Timestamp) -> Option<String> {
+pub fn describe_slow_startup(start: Timestamp, pod: &str, now: Timestamp) -> Option<Message> {
     (now.duration_since(start) > STARTUP).then(|| {
-        format!(
-            "it has been running since {start:.0}, more than ten minutes; if it hangs, delete pod \
-             {pod}"
+        message![
+            "it has been running since ",
+            Message::second(start),
+            ", more than ten minutes"
+        ]
+        .suggesting(
+            "if it hangs",
+            Remedy::DeletePod {
+                pod: pod.to_owned(),
+            },
         )
     })
 }
@@ -90,6 +110,11 @@ mod tests {
     fn a_startup_task_is_slow_after_ten_minutes() {
         assert_eq!(describe_slow_startup(at(0), "web-1", at(10)), None);
         let message = describe_slow_startup(at(0), "web-1", at(11)).unwrap();
-        assert!(message.ends_with("delete pod web-1"), "{message}");
+        assert_eq!(
+            message.suggestions()[0].remedy,
+            Remedy::DeletePod {
+                pod: "web-1".into()
+            }
+        );
     }
 }

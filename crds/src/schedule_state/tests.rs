@@ -2,6 +2,7 @@ mod failures;
 mod reports;
 
 use super::*;
+use crate::remedy::Place;
 use crate::reports::agent_status::{DelayedTick, MissedTicks};
 
 const DAY: i64 = 86_400;
@@ -19,7 +20,7 @@ fn result(second: i64, verdict: Verdict, reason: &str) -> FinishedRun {
         backfill: None,
         verdict,
         reason: reason.into(),
-        message: String::new(),
+        message: "".into(),
         attempts: 1,
         at: at(second + 1),
     }
@@ -128,9 +129,11 @@ fn a_missed_tick_needs_attention_until_the_next_success() {
     };
     let evaluation = evaluate(evidence(Some(&report)), at(DAY + 100));
     assert_eq!(evaluation.health, Health::Missed);
-    let advice = evaluation.advice("nightly", Place::App("shop", "mall"));
-    let command = "cabloy run nightly --tick=1970-01-02T00:00:00Z --namespace shop --app mall";
-    assert!(advice.ends_with(command), "{advice}");
+    let advice = evaluation
+        .message
+        .written_for(&Place::of_app("shop", "mall"));
+    let command = "cabloy run nightly --tick 1970-01-02T00:00:00Z --namespace shop --app mall";
+    assert!(advice.ends_with(command), "{advice:?}");
     report.results = vec![result(DAY + 100, Verdict::Failed, "ServerError")];
     report.failed = 1;
     assert_eq!(health(&report, DAY + 200), Health::Failed);
@@ -181,10 +184,9 @@ fn a_state_ahead_of_the_clock_names_the_way_out() {
     assert_eq!(health(&ahead, DAY - 30), Health::Ok);
     let evaluation = evaluate(evidence(Some(&ahead)), at(10));
     assert_eq!(evaluation.problem, Some(ProblemKind::ClockAhead));
-    assert!(
-        evaluation
-            .advice("nightly", Place::Local)
-            .ends_with("cabloy rewind")
+    assert_eq!(
+        evaluation.message.commands(&Place::Dev),
+        ["when the clock is right: type rewind"]
     );
 }
 
@@ -215,15 +217,15 @@ fn a_silent_run_names_its_pod_its_node_and_the_command_that_lets_it_continue() {
     };
     let evaluation = evaluate(evidence(Some(&report)), at(60));
     assert!(evaluation.message.contains("pod web-0 on node n2"));
-    for place in [Place::App("shop", "mall"), Place::Namespace("shop")] {
-        let advice = evaluation.advice("nightly", place);
-        assert!(advice.ends_with("kubectl delete pod web-0 --force --namespace shop"));
-        assert!(!advice.contains("cancel"), "{advice}");
-    }
-    assert!(
-        evaluation
-            .advice("nightly", Place::Local)
-            .ends_with("cabloy cancel nightly")
+    let advice = evaluation
+        .message
+        .clone()
+        .written_for(&Place::of_app("shop", "mall"));
+    assert!(advice.ends_with("kubectl delete pod web-0 --force --namespace shop"));
+    assert!(!advice.contains("cancel"), "{advice:?}");
+    assert_eq!(
+        evaluation.message.commands(&Place::Dev),
+        ["if its work has stopped: type c nightly"]
     );
 }
 

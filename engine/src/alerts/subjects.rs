@@ -12,7 +12,9 @@ use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleSt
 use cabloy_crds::enums::StartupRun;
 use cabloy_crds::failed_ticks::FailedTicks;
 use cabloy_crds::lost_pod::LostPod;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::schedule_state::{
     Evaluation, Health, describe_silence, describe_slow_startup, evaluate_report,
 };
@@ -21,7 +23,7 @@ use cabloy_crds::task_id::TaskId;
 use cabloy_crds::termination;
 use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
 use jiff::{SignedDuration, Timestamp};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 /// Time for which a problem must last before it is reported. Its end must last as long.
 pub(super) const SETTLE_TIME: SignedDuration = SignedDuration::from_mins(5);
@@ -62,23 +64,6 @@ pub enum State {
     Of(Health),
 }
 
-/// The command that helps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Remedy {
-    /// Runs it now, or runs this tick again.
-    Run(Option<Timestamp>),
-    /// Repeats its failed or missed ticks.
-    Repair,
-    /// Deletes the pod of a silent run.
-    Free,
-    /// Ends its open runs.
-    Cancel,
-    /// Sets states back that are ahead of the clock.
-    Rewind,
-    /// Shows its shards.
-    Inspect,
-}
-
 /// One line of a message. Receivers of type `Webhook` get it as JSON.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -105,9 +90,9 @@ pub struct Item {
     /// Kind of the failure.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
-    /// Text that may come from the app or from Redis.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    pub message: String,
+    /// What has happened.
+    #[serde(skip_serializing_if = "str::is_empty", serialize_with = "sentence")]
+    pub message: Message,
     /// Pod of a silent run, with its node.
     pub lost_pod: Option<LostPod>,
     /// Command that helps.
@@ -118,27 +103,11 @@ pub struct Item {
     pub zone: String,
 }
 
-impl Item {
-    /// Returns the command that helps, for the resource `app` in `namespace`.
-    #[must_use]
-    pub fn command_line(&self, namespace: &str, app: &str) -> Option<String> {
-        let name = cabloy_crds::shell::quoted(&self.name);
-        let arguments = match (self.command?, TaskId::parse(&self.name)) {
-            (Remedy::Free, _) => return Some(self.lost_pod.as_ref()?.command(namespace)),
-            (Remedy::Run(Some(tick)), TaskId::Schedule(_) | TaskId::Shard(..)) => {
-                format!("run {name} --tick {tick}")
-            }
-            (Remedy::Run(_), _) => format!("run {name}"),
-            (Remedy::Repair, _) => format!("run {name} --failed"),
-            (Remedy::Cancel, _) => format!("cancel {name}"),
-            (Remedy::Rewind, _) => "rewind".to_owned(),
-            (Remedy::Inspect, _) => format!("status {name}"),
-        };
-        Some(format!(
-            "cabloy {arguments} --namespace {namespace} --app {app}"
-        ))
-    }
+fn sentence<S: Serializer>(message: &Message, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(message.sentence())
+}
 
+impl Item {
     /// Returns whether the line is about a run that the app has got, and that has ended badly.
     #[must_use]
     pub fn is_failed_run(&self) -> bool {
@@ -147,19 +116,8 @@ impl Item {
             State::Of(Health::Failed | Health::Unknown | Health::Paused | Health::Disabled)
         );
         // A silent run is still open, so it is not the last failed one.
-        has_failed && self.command != Some(Remedy::Free)
-    }
-
-    /// Returns the command that prints the app's log of such a run.
-    #[must_use]
-    pub fn log_command(&self, namespace: &str, app: &str) -> Option<String> {
-        if !self.is_failed_run() {
-            return None;
-        }
-        let arguments = cabloy_crds::diagnosis::log_arguments(&self.name);
-        Some(format!(
-            "cabloy {arguments} --namespace {namespace} --app {app}"
-        ))
+        let silent = [ProblemKind::RunSilent, ProblemKind::StartupSilent];
+        has_failed && silent.iter().all(|kind| kind.as_str() != self.reason)
     }
 
     /// Returns the key of its [`Subject`].
@@ -299,7 +257,8 @@ fn of_schedule(
         description,
         zone: zone.to_owned(),
         failed_ticks: report.failed_ticks.clone(),
-        command: (!report.failed_ticks.is_empty()).then_some(Remedy::Repair),
+        command: (!report.failed_ticks.ranges.is_empty())
+            .then(|| Remedy::RunFailed { task: name.clone() }),
         ..named(Kind::Schedule, name).base_item
     };
     let failed = report.results.iter().find(|result| result.has_failed());
@@ -337,12 +296,13 @@ fn schedule_alert(
 ) -> Option<(Item, String)> {
     let problem = evaluation.problem?;
     let state = State::Of(evaluation.health);
-    let evaluated = |command| Item {
+    let command = first_remedy(&evaluation.message);
+    let evaluated = Item {
         state,
         reason: problem.to_string(),
         message: evaluation.message.clone(),
         lost_pod: evaluation.lost_pod.clone(),
-        command,
+        command: command.clone(),
         ..base_item.clone()
     };
 
@@ -352,32 +312,40 @@ fn schedule_alert(
         {
             with_cause(failure)
         }
-        (ProblemKind::TickFailed, _) => with_cause(evaluated(base_item.command)),
-        // Advise a repair or a trigger, because a backfill of one past tick does not end the pause.
         (ProblemKind::SchedulePaused, Some(failure)) => with_cause(Item {
             state,
-            command: base_item.command.or(Some(Remedy::Run(None))),
+            command,
             ..failure
         }),
         (ProblemKind::TicksMissed, _) => {
             let ticks = report.missed_ticks.first().map_or(1, |last| last.ticks);
             with_cause(missed(base_item, ticks, evaluation.tick))
         }
-        (ProblemKind::ClockAhead, _) => (evaluated(Some(Remedy::Rewind)), problem.to_string()),
+        (ProblemKind::ClockAhead, _) => (evaluated, problem.to_string()),
         (ProblemKind::RunSilent, _) => {
             // The cause names the attempt, so that each silent attempt raises its own alert.
             let silent_run = report.runs.iter().find(|run| run.silent);
             let start = silent_run.and_then(|run| run.start).unwrap_or_default();
-            (evaluated(Some(Remedy::Free)), format!("{problem} {start}"))
+            (evaluated, format!("{problem} {start}"))
         }
         (ProblemKind::RunSlow, _) => {
             let start = report.runs.iter().filter_map(|run| run.start).min();
             let cause = format!("{problem} {}", start.unwrap_or_default());
-            (evaluated(Some(Remedy::Cancel)), cause)
+            (evaluated, cause)
         }
-        _ => with_cause(evaluated(None)),
+        _ => with_cause(evaluated),
     };
     Some(alert)
+}
+
+/// Returns the most useful remedy of a message that works on Kubernetes.
+fn first_remedy(message: &Message) -> Option<Remedy> {
+    message
+        .suggestions()
+        .iter()
+        .map(|suggestion| &suggestion.remedy)
+        .find(|remedy| !matches!(remedy, Remedy::Abandon { .. } | Remedy::DescribePod { .. }))
+        .cloned()
 }
 
 /// Pairs an alert with its usual cause: its health, such as `Failed` or `Missed`.
@@ -392,14 +360,17 @@ fn of_result(base_item: &Item, result: &FinishedRun) -> Item {
         Verdict::Unknown => Health::Unknown,
         _ => Health::Failed,
     };
-    let tick_to_repeat = if result.attempts > 0 { tick } else { None };
     Item {
         state: State::Of(health),
         tick,
         attempts: Some(result.attempts),
         reason: result.reason.clone(),
         message: result.message.clone(),
-        command: base_item.command.or(Some(Remedy::Run(tick_to_repeat))),
+        command: Some(Remedy::after_failure(
+            &base_item.name,
+            &base_item.failed_ticks,
+            result,
+        )),
         ..base_item.clone()
     }
 }
@@ -410,7 +381,11 @@ pub(super) fn missed(base_item: &Item, ticks: u64, last: Option<Timestamp>) -> I
         state: State::Of(Health::Missed),
         tick: last,
         ticks: Some(ticks),
-        command: base_item.command.or(Some(Remedy::Run(last))),
+        command: Some(Remedy::repeat(
+            &base_item.name,
+            &base_item.failed_ticks,
+            last,
+        )),
         ..base_item.clone()
     }
 }
@@ -484,18 +459,19 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
                 attempts: Some(summary.attempts),
                 reason: summary.reason,
                 message: summary.message,
-                command: Some(Remedy::Run(None)),
+                command: Some(Remedy::Run { task: name }),
                 ..subject.base_item.clone()
             };
             subject.firing = Some((item, revision.to_owned()));
         }
         NextStep::Wait(deadline) if run.is_silent() && !is_done => {
+            let message = describe_silence(&name, run.lost_pod().as_ref(), Some(deadline));
             let item = Item {
                 state: State::Of(Health::Unknown),
                 reason: ProblemKind::StartupSilent.to_string(),
-                message: describe_silence(run.lost_pod().as_ref(), Some(deadline)),
+                command: first_remedy(&message),
+                message,
                 lost_pod: run.lost_pod(),
-                command: Some(Remedy::Free),
                 ..subject.base_item.clone()
             };
             subject.firing = Some((item, format!("{revision} {deadline}")));
@@ -509,8 +485,8 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
             let item = Item {
                 state: State::Of(Health::Overdue),
                 reason: ProblemKind::StartupSlow.to_string(),
+                command: first_remedy(&message),
                 message,
-                command: None,
                 ..subject.base_item.clone()
             };
             subject.firing = Some((item, format!("{revision} {start}")));

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_config::AgentFile;
+use cabloy_crds::message;
 use serde::{Deserialize, Serialize};
 
 use super::{Outcome, OutcomeKind, Run};
@@ -85,13 +86,13 @@ impl Run {
             return false;
         };
         let asked = asked.iter().copied().collect::<Vec<_>>().join(", ");
-        let message = format!(
-            "no workload has the route (asked: {asked}): {}",
-            last.message
-        );
+        let message = message![
+            "no workload has the route (asked: {asked}): ",
+            &last.message
+        ];
         let outcome = Outcome {
             kind: OutcomeKind::Rejected,
-            message: message.into(),
+            message,
             ..last.clone()
         };
         self.finish_attempt(&attempt.nonce.clone(), outcome);

@@ -6,9 +6,11 @@ use std::time::Duration;
 use cabloy_crds::finished_run::{CANCELLED, Verdict};
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::history::MAX_OUTPUT;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::retry::granted_delay_ms;
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{UNCLEAR_ANSWER, UNREADABLE_RESULT};
 
@@ -22,9 +24,9 @@ pub struct Outcome {
     /// Reason of the failure in `CamelCase`. Empty if the attempt is done.
     #[serde(default)]
     pub reason: String,
-    /// Message of the app, or a longer one of the agent.
-    #[serde(default)]
-    pub message: ForeignText<500>,
+    /// How the attempt has failed, with the start of the app's error.
+    #[serde(flatten, deserialize_with = "filtered_message")]
+    pub message: Message,
     /// Minimum delay before the next attempt, in milliseconds, if the app asks for one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
@@ -33,6 +35,14 @@ pub struct Outcome {
     /// Start of the app's answer, for the history. The ledger does not store it.
     #[serde(skip)]
     pub output: Option<Output>,
+}
+
+/// Maximum length of a message, in characters.
+const MAX_MESSAGE: usize = 500;
+
+/// An early release has stored its messages without the filter for secrets.
+fn filtered_message<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Message, D::Error> {
+    Ok(Message::deserialize(deserializer)?.filtered(MAX_MESSAGE))
 }
 
 /// Start of an answer of the app.
@@ -65,6 +75,12 @@ impl Outcome {
     #[must_use]
     pub fn is_final(&self) -> bool {
         !matches!(self.kind, OutcomeKind::Failed | OutcomeKind::NotStarted)
+    }
+
+    /// Returns the reason of the failure, and then its message.
+    #[must_use]
+    pub fn describe(&self) -> Message {
+        message![&self.reason, ": ", &self.message]
     }
 
     /// Returns the delay that the app asks for, in milliseconds. A stored result may have any value.

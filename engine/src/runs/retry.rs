@@ -7,6 +7,7 @@ use std::time::Duration;
 use cabloy_crds::agent_config::Retry;
 use cabloy_crds::enums::{OnInterrupt, OnTimeout};
 use cabloy_crds::finished_run::{FinishedRun, Verdict};
+use cabloy_crds::message::Message;
 use jiff::Timestamp;
 
 use super::{Attempt, AttemptStage, DEADLINE_EXCEEDED, Outcome, OutcomeKind, Run, saturating_add};
@@ -92,7 +93,7 @@ impl Run {
                 attempt,
                 Verdict::Unknown,
                 POD_ENDED,
-                &self.describe_end(),
+                self.describe_end(),
                 now,
             ),
             AttemptStage::Started { .. } => {
@@ -178,13 +179,13 @@ fn finished(
     attempt: &Attempt,
     verdict: Verdict,
     reason: &str,
-    message: &str,
+    message: impl Into<Message>,
     now: Timestamp,
 ) -> NextStep {
     NextStep::Finished(FinishedRun {
         verdict,
         reason: reason.to_owned(),
-        message: message.to_owned(),
+        message: message.into(),
         attempts: attempt.number,
         ..FinishedRun::done(now)
     })

@@ -2,6 +2,7 @@
 //! whose client has ended, and a route continues after its caller has given up.
 
 use cabloy_crds::finished_run::{FinishedRun, Verdict};
+use cabloy_crds::message;
 use jiff::Timestamp;
 
 use super::retry::{NO_RESULT, POD_ENDED};
@@ -38,19 +39,20 @@ impl Run {
     /// Returns the result of a stopped run that gets no further attempt.
     pub(crate) fn stopped(&self, now: Timestamp) -> FinishedRun {
         let (verdict, reason, cause) = match (self.outcome(), self.stop(now)) {
-            (Some(outcome), _) => (
-                outcome.failure(),
-                &*outcome.reason,
-                outcome.message.to_string(),
-            ),
-            (None, Some(Stop::Interruption)) => (Verdict::Unknown, POD_ENDED, self.describe_end()),
-            (None, _) => (Verdict::Unknown, DEADLINE_EXCEEDED, NO_RESULT.to_owned()),
+            (Some(outcome), _) => (outcome.failure(), &*outcome.reason, outcome.message.clone()),
+            (None, Some(Stop::Interruption)) => {
+                (Verdict::Unknown, POD_ENDED, self.describe_end().into())
+            }
+            (None, _) => (Verdict::Unknown, DEADLINE_EXCEEDED, NO_RESULT.into()),
         };
         FinishedRun {
             verdict,
             reason: reason.to_owned(),
             // Views cut a long message at its end.
-            message: format!("the database may still work on it, so it is not retried; {cause}"),
+            message: message![
+                "the database may still work on it, so it is not retried; ",
+                cause
+            ],
             attempts: self.attempt().map_or(0, |attempt| attempt.number),
             ..FinishedRun::done(now)
         }

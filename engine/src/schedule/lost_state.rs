@@ -60,8 +60,7 @@ impl ActiveSchedule {
             tick,
             verdict: Verdict::Unknown,
             reason: ProblemKind::StateLost.to_string(),
-            message: "Redis has lost its data, and no agent knows whether this tick has run"
-                .to_owned(),
+            message: "Redis has lost its data, and no agent knows whether this tick has run".into(),
             attempts: 0,
             ..FinishedRun::done(truncate_to_ms(now))
         };

@@ -341,8 +341,8 @@ mod stored_results {
         attempts: Option<u32>,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         reason: String,
-        #[serde(default, skip_serializing_if = "String::is_empty")]
-        message: String,
+        #[serde(flatten, skip_serializing_if = "str::is_empty")]
+        message: cabloy_crds::message::Message,
         trigger: Option<String>,
         backfill: Option<String>,
         pod: Option<String>,
@@ -453,7 +453,7 @@ mod tests {
             backfill: None,
             verdict,
             reason: text.to_owned(),
-            message: text.to_owned(),
+            message: text.into(),
             attempts,
             at: at(6),
             pod: (!text.is_empty()).then(|| text.to_owned()),

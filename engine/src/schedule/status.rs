@@ -2,6 +2,8 @@
 //! what is running, and why a tick is delayed. This module combines the two.
 
 use cabloy_crds::agent_status::{DelayedTick, RunStatus, ScheduleStatus};
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use jiff::Timestamp;
 
 use super::state::ScheduleState;
@@ -21,10 +23,9 @@ impl ActiveSchedule {
     pub(crate) fn status_without_memory(&self) -> ScheduleStatus {
         let mut status = self.status();
         if let Some(delayed) = &mut status.delayed {
-            NO_MEMORY_CAUSE.clone_into(&mut delayed.cause);
+            delayed.cause = NO_MEMORY_CAUSE.into();
         }
-        status.retry = Some(NO_MEMORY_CAUSE.to_owned());
-        status.retry_at = None;
+        status.retry = Some(NO_MEMORY_CAUSE.into());
         status
     }
 
@@ -35,7 +36,7 @@ impl ActiveSchedule {
             status.delayed = None;
             status
                 .retry
-                .get_or_insert_with(|| "it waits for other shards".to_owned());
+                .get_or_insert_with(|| "it waits for other shards".into());
         }
         status
     }
@@ -69,7 +70,6 @@ impl ActiveSchedule {
                 pod: open.run.awaited_pod().map(|awaited| awaited.pod.clone()),
             })
         });
-        let (retry, retry_at) = self.open.values().find_map(|open| self.retry(open)).unzip();
         ScheduleStatus {
             timetable: None,
             ended: false,
@@ -102,8 +102,7 @@ impl ActiveSchedule {
                 .unwrap_or_default(),
             delayed: self.delayed(),
             requests: Some(self.request_report()),
-            retry,
-            retry_at: retry_at.flatten(),
+            retry: self.open.values().find_map(|open| self.retry(open)),
         }
     }
 
@@ -112,9 +111,9 @@ impl ActiveSchedule {
         self.ticks().find_map(|(tick, open)| {
             let due = self.timetable.due(tick);
             let (due, cause) = match open.run.outcome() {
-                Some(outcome) if open.was_not_delivered() => (due, outcome.message.to_string()),
+                Some(outcome) if open.was_not_delivered() => (due, outcome.message.clone()),
                 // The delay before the run was opened has another cause, such as an outage of Redis.
-                _ if open.is_throttled() => (due.max(open.opened_at), THROTTLED_CAUSE.to_owned()),
+                _ if open.is_throttled() => (due.max(open.opened_at), THROTTLED_CAUSE.into()),
                 _ => return None,
             };
             Some(DelayedTick { due, cause })
@@ -122,23 +121,22 @@ impl ActiveSchedule {
     }
 
     /// Describes a run whose first attempt did not succeed, with the time of its next one.
-    fn retry(&self, open: &OpenRun) -> Option<(String, Option<Timestamp>)> {
+    fn retry(&self, open: &OpenRun) -> Option<Message> {
         let number = open.run.attempt()?.number;
         match (
             open.run.outcome(),
             open.run.next(&self.policy, Timestamp::MIN),
         ) {
-            (Some(outcome), NextStep::Wait(until)) => {
-                let text = format!(
-                    "attempt {number}: {}: {}; the next one is at {until}",
-                    outcome.reason, outcome.message
-                );
-                Some((text, Some(until)))
-            }
+            (Some(outcome), NextStep::Wait(until)) => Some(message![
+                "attempt {number}: ",
+                outcome.describe(),
+                "; the next one is at ",
+                until
+            ]),
             _ if open.run.live_attempt().is_none() => {
-                Some((format!("attempt {} waits for its turn", number + 1), None))
+                Some(format!("attempt {} waits for its turn", number + 1).into())
             }
-            _ => (number > 1).then(|| (format!("attempt {number} runs"), None)),
+            _ => (number > 1).then(|| message!["attempt {number} runs"]),
         }
     }
 }

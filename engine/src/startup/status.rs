@@ -3,6 +3,9 @@
 
 use cabloy_crds::agent_status::{StartupState, StartupStatus};
 use cabloy_crds::finished_run::FinishedRun;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::schedule_state::describe_silence;
 use cabloy_crds::task_id::TaskId;
 use jiff::Timestamp;
@@ -10,7 +13,7 @@ use jiff::Timestamp;
 use super::next_step::OUTAGE_RETRY_DELAY;
 use super::{Delegation, Task, TaskStep};
 use crate::record_id::RecordId;
-use crate::runs::{COMMAND_OUT_OF_MEMORY, NextStep, Run, Stop};
+use crate::runs::{COMMAND_OUT_OF_MEMORY, NextStep, Outcome, Run, Stop};
 
 impl Task {
     /// Returns the status of a task that is done.
@@ -29,13 +32,13 @@ impl Task {
             deadline: None,
             until: None,
             reason: None,
-            message: String::new(),
+            message: Message::default(),
         }
     }
 
     /// Returns the status of a task with this next step. `run` is that of the pod's own revision.
     pub(crate) fn status(&self, run: &Run, step: &TaskStep<'_>, now: Timestamp) -> StartupStatus {
-        let id = TaskId::Startup(&self.startup.name);
+        let task = &self.task_name();
         let blocks_itself = self.blocks().blocks_itself(run, now);
         let (state, message) = match step {
             TaskStep::Own(NextStep::Claim(_)) | TaskStep::StartRound => self.due(),
@@ -46,23 +49,31 @@ impl Task {
             TaskStep::RetryAt(_, summary) => {
                 let (state, cause) = failure(summary);
                 let seconds = OUTAGE_RETRY_DELAY.as_secs();
-                let effect = format!("no pod is ready, so it tries again every {seconds} s");
-                (state, format!("{cause}; {effect}"))
+                (
+                    state,
+                    message![
+                        cause,
+                        "; no pod is ready, so it tries again every {seconds} s"
+                    ],
+                )
             }
             TaskStep::Own(NextStep::Finished(summary))
                 if !self.has_rounds() && !self.revision.is_empty() =>
             {
                 let (state, cause) = failure(summary);
-                let advice = format!("retry.limit is 0, so only cabloy run {id} tries again");
-                (state, format!("{cause}; {advice}"))
+                let remedy = Remedy::Run { task: task.clone() };
+                (
+                    state,
+                    cause.suggesting("retry.limit is 0, so only this tries again", remedy),
+                )
             }
-            TaskStep::Own(next) => progress(run, next),
-            TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(other)),
+            TaskStep::Own(next) => progress(task, run, next),
+            TaskStep::WaitFor(other) => (StartupState::Pending, describe_other(task, other)),
             TaskStep::Superseded => (
                 StartupState::Pending,
                 "a newer release has run the task, so this older one does not: finish the \
                  rollout, or roll back to this release if it starts on the migrated database"
-                    .to_owned(),
+                    .into(),
             ),
             TaskStep::Delegated(delegation) => describe_delegation(delegation),
         };
@@ -104,9 +115,12 @@ impl Task {
         }
     }
 
+    fn task_name(&self) -> String {
+        TaskId::Startup(&self.startup.name).to_string()
+    }
+
     /// Describes a stopped run, and how a person lifts its block.
-    fn describe_block(&self, stopped: &Run, now: Timestamp) -> String {
-        let id = TaskId::Startup(&self.startup.name);
+    fn describe_block(&self, stopped: &Run, now: Timestamp) -> Message {
         let summary = stopped.stopped(now);
         let repair = match stopped.stop(now) {
             _ if summary.reason == COMMAND_OUT_OF_MEMORY => "raise the memory limit, and ",
@@ -120,71 +134,73 @@ impl Task {
         let (_, mut cause) = failure(&summary);
         if stopped.id != self.id() {
             let (_, pod) = stopped.origin().unwrap_or_default();
-            cause = format!("it was stopped in pod {pod} of another release: {cause}");
+            cause = message!["it was stopped in pod {pod} of another release: ", cause];
         }
-        format!(
-            "{cause}; wait for that work to end; in your migration tool, release its lock, and \
-             mark it as applied if it has committed; then {repair}allow the next attempt with \
-             cabloy run {id}"
+        message![
+            cause,
+            "; wait for that work to end; in your migration tool, release its lock, and mark it as \
+             applied if it has committed; then {repair}allow the next attempt"
+        ]
+        .suggesting(
+            "run",
+            Remedy::Run {
+                task: self.task_name(),
+            },
         )
     }
 
     /// Describes a task whose next attempt is due.
-    fn due(&self) -> (StartupState, String) {
+    fn due(&self) -> (StartupState, Message) {
         match &self.startup.unusable {
             Some(why) => (
                 StartupState::Failed,
-                format!("this agent cannot run the task: {why}"),
+                message!["this agent cannot run the task: {why}"],
             ),
             None => (
                 StartupState::Pending,
-                "it waits for earlier tasks, or for a new pod whose app answers".to_owned(),
+                "it waits for earlier tasks, or for a new pod whose app answers".into(),
             ),
         }
     }
 }
 
 /// Describes a run that is open, has failed, or waits for a retry.
-fn progress(run: &Run, next: &NextStep) -> (StartupState, String) {
+fn progress(task: &str, run: &Run, next: &NextStep) -> (StartupState, Message) {
     let running = run.running();
     match next {
         NextStep::Finished(summary) => failure(summary),
         NextStep::Wait(until) if run.is_silent() => (
             StartupState::Running,
-            describe_silence(run.lost_pod().as_ref(), Some(*until)),
+            describe_silence(task, run.lost_pod().as_ref(), Some(*until)),
         ),
         NextStep::Wait(until) if running.is_some() => (
             StartupState::Running,
-            format!("another agent's attempt has until {until}"),
+            message!["another agent's attempt has until ", *until],
         ),
         NextStep::Wait(until) => {
-            let outcome = run
-                .outcome()
-                .map_or_default(|outcome| format!("{}: {}", outcome.reason, outcome.message));
+            let outcome = run.outcome().map_or_default(Outcome::describe);
             (
                 StartupState::Pending,
-                format!("the next attempt is at {until}; {outcome}"),
+                message!["the next attempt is at ", *until, "; ", outcome],
             )
         }
         NextStep::ReadLedger => (
             StartupState::Running,
-            "the deadline of another agent's attempt has passed".to_owned(),
+            "the deadline of another agent's attempt has passed".into(),
         ),
         NextStep::InFlight | NextStep::Claim(_) => {
-            let until =
-                running.map(|attempt| format!("the attempt has until {}", attempt.deadline));
+            let until = running.map(|attempt| message!["the attempt has until ", attempt.deadline]);
             (StartupState::Running, until.unwrap_or_default())
         }
     }
 }
 
-fn failure(summary: &FinishedRun) -> (StartupState, String) {
-    let message = format!("{}: {}", summary.reason, summary.message);
-    (StartupState::Failed, message)
+fn failure(summary: &FinishedRun) -> (StartupState, Message) {
+    (StartupState::Failed, summary.failure())
 }
 
 /// Describes the open run of another revision.
-fn describe_other(other: &Run) -> String {
+fn describe_other(task: &str, other: &Run) -> Message {
     let revision = match RecordId::parse(&other.id) {
         Some(RecordId::Startup(_, revision)) => revision,
         _ => &other.id,
@@ -192,19 +208,20 @@ fn describe_other(other: &Run) -> String {
     let pod = other.origin().map(|(_, pod)| pod);
     let deadline = other.attempt().map(|attempt| attempt.deadline);
     if other.is_silent() {
-        let silence = describe_silence(other.lost_pod().as_ref(), deadline);
-        return format!("it waits for revision {revision} of the task: {silence}");
+        let silence = describe_silence(task, other.lost_pod().as_ref(), deadline);
+        return message!["it waits for revision {revision} of the task: ", silence];
     }
 
     let pod = pod.unwrap_or("unknown");
     let deadline = deadline.unwrap_or_default();
-    format!(
-        "it waits for pod {pod}, which runs revision {revision} of the task until {deadline} at \
-         the latest"
-    )
+    message![
+        "it waits for pod {pod}, which runs revision {revision} of the task until ",
+        deadline,
+        " at the latest"
+    ]
 }
 
-fn describe_delegation(delegation: &Delegation<'_>) -> (StartupState, String) {
+fn describe_delegation(delegation: &Delegation<'_>) -> (StartupState, Message) {
     match delegation {
         Delegation::Pending(workloads) => (
             StartupState::Pending,
@@ -212,11 +229,12 @@ fn describe_delegation(delegation: &Delegation<'_>) -> (StartupState, String) {
                 "this app lacks the route, so it waits until workload {} has run the task for \
                  this release",
                 workloads.join(" or ")
-            ),
+            )
+            .into(),
         ),
         Delegation::Done(workload) => (
             StartupState::Done,
-            format!("this app lacks the route, and workload {workload} has run the task"),
+            message!["this app lacks the route, and workload {workload} has run the task"],
         ),
         Delegation::Failed(summary) => failure(summary),
     }

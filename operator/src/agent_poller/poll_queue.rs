@@ -12,6 +12,7 @@ use std::{
 
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus};
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::role_move::MoveDetails;
 use cabloy_plan::PollResult;
@@ -345,7 +346,7 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
     // duties and of a step name the job or startup in question, which should not wait for that.
     for problem in &mut part.problems {
         if problem.reason.source() != Source::Leader && !problem.reason.has(Trait::Progress) {
-            problem.message.clear();
+            problem.message = Message::default();
         }
     }
     for master in part
@@ -354,7 +355,7 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
         .flat_map(|election| &mut election.masters)
     {
         if let Some(problem) = &mut master.problem {
-            problem.message.clear();
+            problem.message = Message::default();
         }
     }
     for progress in &mut part.moves {
@@ -584,7 +585,7 @@ mod tests {
             let message = format!("was emptied {seconds} s ago");
             let problem = Problem {
                 reason: ProblemKind::LostMemory,
-                message,
+                message: message.into(),
                 path: None,
             };
             let status = AgentStatus {

@@ -165,7 +165,10 @@ pub async fn dereference(
         // Only the app knows whether it needs the settings that it is about to lose.
         let mut running: Vec<_> = pods.iter().filter(|pod| pod.agent_runs).cloned().collect();
         running.truncate(MAX_POLLS_BEFORE_RESTART);
-        let answers = agents.poll_now(&running).await.into_iter();
+        let answers = agents
+            .poll_now(&running, agent_file.as_ref())
+            .await
+            .into_iter();
         reports.extend(answers.filter(|(_, answer)| answer.status().is_some()));
     }
     let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
@@ -184,6 +187,7 @@ pub async fn dereference(
         config_maps,
         env_keys,
         agent_file,
+        new_token: None,
         agent_file_version: agent_map.and_then(|map| map.metadata.resource_version),
         at: Timestamp::now(),
         reports,
@@ -256,7 +260,7 @@ async fn reports(
         // The operator drops the former masters only if no agent can be elected on them. So it needs the current state
         // of all agents.
         tracing::debug!("polls all agents: the election moves, and no leader is known");
-        return agents.poll_now(pods).await;
+        return agents.poll_now(pods, file).await;
     }
 
     let mut reports = agents.results(pods);
@@ -271,7 +275,7 @@ async fn reports(
             .iter()
             .filter(|pod| reports.get(&pod.uid).and_then(PollResult::status).is_some());
         let answers = agents
-            .poll_now(&answering.cloned().collect::<Vec<_>>())
+            .poll_now(&answering.cloned().collect::<Vec<_>>(), file)
             .await;
         reports.extend(
             answers
@@ -295,7 +299,7 @@ pub async fn poll_before_restart(agents: &AgentPoller, observed: &mut ObservedSt
     pods.sort_by_key(|pod| pod.created);
     pods.truncate(MAX_POLLS_BEFORE_RESTART);
 
-    let mut answers = agents.poll_now(&pods).await;
+    let mut answers = agents.poll_now(&pods, observed.agent_file.as_ref()).await;
     answers.retain(|_, answer| answer.status().is_some());
     tracing::debug!(
         pods = pods.len(),

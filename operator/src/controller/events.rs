@@ -10,9 +10,11 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_config::Queues;
 use cabloy_crds::job_pattern::JobPattern;
+use cabloy_crds::message;
 use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::{Source, Trait};
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::resource::RestoredScheduleStatus;
 use kube::runtime::events::{Event, EventType};
 
@@ -55,16 +57,21 @@ pub fn condition_event(change: ConditionChange) -> Event {
 
 /// Creates the Event about a change of a workload that no condition shows.
 #[must_use]
-pub fn workload_event(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Event> {
+pub fn workload_event(
+    reference: &WorkloadRef,
+    notice: &WorkloadNotice,
+    place: &Place,
+) -> Option<Event> {
     let (reason, note) = match notice {
         WorkloadNotice::EarlierRelease(number) => {
-            let note = format!(
-                "{reference}: the operator has added a revision, so a plain undo stays on \
-                 this release. To go back, unless it has raised a fileVersion: kubectl rollout \
-                 undo {}/{} --to-revision={number}",
-                reference.kind.as_str().to_lowercase(),
-                reference.name
-            );
+            let undo = Remedy::Undo {
+                workload: reference.in_kubectl(),
+                revision: *number,
+            };
+            let note = message!["{reference}: the operator has added a revision, so a plain undo stays on this release"]
+                .suggesting("to go back, unless it has raised a fileVersion", undo)
+                .written_for(place)
+                .to_string();
             return Some(change_event(
                 EventType::Warning,
                 "RevisionAdded".into(),
@@ -252,7 +259,7 @@ pub fn incident_events(
         let is_incident = kind.source() == Source::Operator && kind.has(Trait::Urgent);
         let mut reported = before.iter().flat_map(|before| &before.problems);
         if is_incident && !reported.any(|known| known.message == finding.message) {
-            let note = finding.message.clone();
+            let note = finding.message.to_string();
             events.push(change_event(
                 EventType::Warning,
                 kind.to_string(),

@@ -68,7 +68,7 @@ pub async fn run(
     };
     let polling = agents
         .clone()
-        .run(stores.pods.clone(), on_change)
+        .run(stores.pods.clone(), stores.clusters.clone(), on_change)
         .instrument(tracing::info_span!("agents"));
     let recorder = Recorder::new(client.clone(), reporter);
     let cleaning = Cleanup {

@@ -19,6 +19,8 @@ mod write_interval;
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Place;
 use cabloy_crds::{
     CabloyClusterStatus,
     agent_config::{RedisClient, Schedule},
@@ -35,7 +37,7 @@ use jiff::Timestamp;
 
 pub use self::conditions::ConditionChange;
 use self::conditions::{
-    Draft, change, condition, draft, replace_conditions, shortened, summarize, whole_seconds,
+    Draft, change, condition, draft, replace_conditions, summarize, whole_seconds, written,
 };
 pub use self::write_interval::{TICK_STATUS_INTERVAL, write_interval};
 use crate::controller::apply::Applied;
@@ -68,6 +70,7 @@ fn stored_problems(
     findings: Vec<Finding>,
     status: &CabloyClusterStatus,
     observed: &ObservedState,
+    place: &Place,
 ) -> Vec<Finding> {
     let suspended = Some(Health::Suspended.as_str());
     let mut names: Vec<_> = status
@@ -86,26 +89,20 @@ fn stored_problems(
         let count = counts.entry(finding.kind()).or_insert(0);
         *count += 1;
         if *count <= MAX_PER_KIND {
-            stored.push(Finding {
-                message: shortened(finding.message),
-                ..finding
-            });
+            let message = written(&finding.message, place);
+            stored.push(Finding { message, ..finding }.written_for(place));
         }
     }
     stored
 }
 
-/// Ends the message of each failed run with the command that prints its log. `kubectl` shows only these messages.
-fn add_log_commands(findings: &mut [Finding], identity: &ClusterRef) {
-    let ClusterRef {
-        namespace, name, ..
-    } = identity;
+/// Gives the message of each failed run the command that prints its log. `kubectl` shows only these messages.
+fn add_log_commands(findings: &mut [Finding]) {
     for finding in findings {
-        if let Some(arguments) = finding.log_arguments() {
-            finding.message = format!(
-                "{}; its log: cabloy {arguments} --namespace {namespace} --app {name}",
-                finding.message
-            );
+        if let Some(log) = finding.run_log() {
+            finding.message = Message::default()
+                .suggesting("its log", log)
+                .then(&finding.message);
         }
     }
 }
@@ -215,14 +212,15 @@ impl StatusBuilder<'_> {
     /// Updates the leader, the startup tasks, these schedules, and the list of changes.
     fn update_tasks(&mut self, wanted: Option<&[Schedule]>) {
         let (status, observed) = (&mut self.status, self.observed);
-        agents::add_leader_and_startups(observed, status);
-        let findings = schedules::update(status, wanted, self.identity, observed, self.now);
+        agents::add_leader_and_startups(observed, status, &self.identity.place());
+        let findings = schedules::update(status, wanted, observed, self.now);
         self.findings.extend(findings);
         status.changes = changes::update(self.before, &status.roles, observed, self.now);
     }
 
     /// Stores the diagnosis. Returns the summary, the conditions of these types, and each other one that has a finding.
     fn evaluate(&mut self, types: &[ConditionType], only_grows: bool) -> Vec<Draft> {
+        let place = &self.identity.place();
         // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
         let recent_fault = workloads::recent_fault(&self.findings, self.observed);
         // Nor does an incident, because nobody can end it.
@@ -233,22 +231,22 @@ impl StatusBuilder<'_> {
             .map(|problem| Finding::new(problem.reason, &problem.message));
         let past: Vec<_> = recent_fault.into_iter().chain(incidents).collect();
         let shown = self.findings.iter().chain(&past).cloned().collect();
-        self.status.problems = stored_problems(shown, &self.status, self.observed);
-        add_log_commands(&mut self.findings, self.identity);
+        self.status.problems = stored_problems(shown, &self.status, self.observed, place);
+        add_log_commands(&mut self.findings);
 
-        let mut drafts = summarize(&self.findings, only_grows);
+        let mut drafts = summarize(&self.findings, only_grows, place);
         // A past event must not stand where people look for the reason why nothing runs.
         let has_no_pod = |finding: &Finding| finding.kind() == ProblemKind::NoPod;
         if let Some(finding) = past.into_iter().next()
             && !self.findings.iter().any(has_no_pod)
             && let [ready] = &mut drafts[..]
         {
-            ready.message = shortened(finding.message);
+            ready.message = written(&finding.message, place).to_string();
         }
         for type_ in ConditionType::ALL {
             let mut kinds = self.findings.iter().map(Finding::kind);
             if types.contains(type_) || kinds.any(|kind| kind.condition() == *type_) {
-                drafts.push(condition(*type_, &self.findings, self.observed));
+                drafts.push(condition(*type_, &self.findings, self.observed, place));
             }
         }
         drafts
@@ -312,12 +310,21 @@ fn record_applied(
         *status = CabloyClusterStatus::default();
     }
     status.conditions.clear();
+    if validated.agent.is_some() {
+        status.agent_token = observed.agent_token().cloned();
+    }
 
     let running_move = redlock_move::redlock_move(observed)
         .or_else(|| redlock_move::just_started(validated, observed));
     findings.extend(running_move.as_ref().map(role_moves::redlock_finding));
     status.redlock_move =
         running_move.or_else(|| redlock_move::held(&validated.redis_edit, observed));
+    if let Some(open) = &mut status.redlock_move {
+        open.message = open
+            .message
+            .clone()
+            .written_for(&validated.identity.place());
+    }
 
     let open = &applied.moves.open;
     let (moves, move_findings) = role_moves::role_moves(validated, open, observed);
@@ -395,11 +402,12 @@ pub fn with_current_schedules(
     if status.schedules.is_empty() || awaits_agents(observed) {
         return status;
     }
-    let mut findings = schedules::update(&mut status, None, identity, observed, now);
+    let mut findings = schedules::update(&mut status, None, observed, now);
     let needs_leader = true;
     findings.extend(agents::findings(observed, needs_leader));
     let is_current =
         |finding: &Finding| finding.kind().condition() == ConditionType::SchedulesHealthy;
+    let place = &identity.place();
     let mut problems = before.problems.clone();
     problems.retain(|finding| !is_current(finding));
     problems.extend(
@@ -408,9 +416,9 @@ pub fn with_current_schedules(
             .filter(|finding| is_current(finding))
             .cloned(),
     );
-    status.problems = stored_problems(problems, &status, observed);
-    add_log_commands(&mut findings, identity);
-    let current = condition(ConditionType::SchedulesHealthy, &findings, observed);
+    status.problems = stored_problems(problems, &status, observed, place);
+    add_log_commands(&mut findings);
+    let current = condition(ConditionType::SchedulesHealthy, &findings, observed, place);
     if let Some(old) = status
         .conditions
         .iter_mut()

@@ -27,7 +27,10 @@ pub(super) fn moves(status: &CabloyClusterStatus) {
         tracing::debug!(?step, "a Redis edit is in progress");
     }
     if let Some(open) = &status.redlock_move {
-        tracing::debug!(reason = open.message, "the move of the election is open");
+        tracing::debug!(
+            reason = open.message.as_str(),
+            "the move of the election is open"
+        );
     }
     for open in &status.moves {
         tracing::debug!(

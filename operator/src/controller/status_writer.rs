@@ -241,7 +241,7 @@ pub(super) async fn publish_notices(
             continue;
         };
         for notice in notes {
-            let Some(event) = events::workload_event(reference, notice) else {
+            let Some(event) = events::workload_event(reference, notice, &identity.place()) else {
                 continue;
             };
             publish(identity, event, context).await;

@@ -79,6 +79,7 @@ pub(super) fn agent_file(
         ),
         installation: Some(installation),
         resource: Some(resource_identity::of(&validated.identity, observed)),
+        agent_token: observed.agent_token().cloned(),
         unverified: validated.redis_edit.unverified.clone(),
         app: App {
             port,

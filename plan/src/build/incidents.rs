@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::{AgentFile, Incident, Incidents};
 use cabloy_crds::agent_status::Problem;
+use cabloy_crds::message;
 use cabloy_crds::native_requests::suspends;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::resource::StartupRun;
 use cabloy_crds::task_id::is_native;
 use jiff::{SignedDuration, Timestamp};
@@ -25,6 +27,8 @@ const RETENTION: SignedDuration = SignedDuration::from_hours(1);
 const SAME_DEPLOY: SignedDuration = SignedDuration::from_mins(1);
 
 const MAX_INCIDENTS: usize = 10;
+
+const MAX_REMEDIES: usize = 3;
 
 /// Updates the incidents in `file`, and passes them on to the leader if it has receivers.
 pub(super) fn record(
@@ -117,11 +121,12 @@ fn bypass(
     };
 
     let pods: Vec<_> = ready.map(|(_, name)| name.as_str()).collect();
-    let message = format!(
-        "{workload}: pod {} started without the agent, and served before startup task {task} \
-         was done: check for requests and jobs that failed around {ready_at}",
-        some_of(&pods)
-    );
+    let pods = some_of(&pods);
+    let message = message![
+        "{workload}: pod {pods} started without the agent, and served before startup task {task} \
+         was done: check for requests and jobs that failed around ",
+        ready_at
+    ];
     Ok(Some(Incident {
         uid: ungated.uid.clone(),
         until: observed.at + RETENTION,
@@ -206,11 +211,14 @@ fn lost_suspensions(
         return None;
     }
 
-    let message = format!(
-        "the resource was deleted and created again, which ended the suspension of {}: run \
-         cabloy suspend again if you still need it",
-        some_of(&resumed)
-    );
+    let names = some_of(&resumed);
+    let mut message = message![
+        "the resource was deleted and created again, which ended the suspension of {names}"
+    ];
+    for name in resumed.into_iter().take(MAX_REMEDIES) {
+        let task = name.to_owned();
+        message = message.suggesting("if you still need it", Remedy::Suspend { task });
+    }
     Some(Incident {
         uid: former.clone(),
         until: observed.at + RETENTION,

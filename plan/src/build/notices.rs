@@ -1,5 +1,7 @@
 //! Reasons why a workload is not changed, and notices about one that is.
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::{
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::INJECT,
@@ -180,7 +182,7 @@ pub enum WorkloadNotice {
 impl WorkloadNotice {
     /// Returns the message of a notice about migrations. The status and `cabloy plan` both show it.
     #[must_use]
-    pub fn migration_message(&self) -> Option<String> {
+    pub fn migration_message(&self) -> Option<Message> {
         match self {
             Self::AwaitsMigration(OpenMigration {
                 pod,
@@ -192,11 +194,12 @@ impl WorkloadNotice {
                 } else {
                     "starts and may migrate"
                 };
-                Some(format!(
-                    "its restart waits while pod {pod} {activity}, at most until {deadline:.0}"
-                ))
+                Some(message![
+                    "its restart waits while pod {pod} {activity}, at most until ",
+                    Message::second(*deadline)
+                ])
             }
-            Self::ContainerNotGated(container) => Some(format!(
+            Self::ContainerNotGated(container) => Some(message!(
                 "its container {container} has the app's image, but does not wait for startup \
                  tasks: if it takes jobs or uses the database, move it to a Deployment of its own, \
                  and add that to workloads"
@@ -204,7 +207,7 @@ impl WorkloadNotice {
             Self::RecreateStrategy => Some(
                 "its strategy Recreate ends the old pods first, so a failed migration leaves no \
                  pod: write RollingUpdate if two releases can run side by side"
-                    .to_owned(),
+                    .into(),
             ),
             _ => None,
         }

@@ -326,7 +326,7 @@ fn done_startup_tasks_are_mirrored_and_stay() {
         pod: None,
         start: None,
         deadline: None,
-        message: String::new(),
+        message: "".into(),
     };
     let file = |state, observed: ObservedState| {
         let observed = pod_with(
@@ -439,7 +439,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
         pod: None,
         start: None,
         deadline: None,
-        message: String::new(),
+        message: "".into(),
     };
     let done = pod_with(
         AgentStatus {

@@ -6,7 +6,10 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::agent_status::Problem;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
+use cabloy_crds::remedy::Remedy;
 use jiff::SignedDuration;
 
 use crate::{AgentPod, LiveWorkload, ObservedState};
@@ -41,7 +44,7 @@ fn has_faulty_pod(live: &LiveWorkload, observed: &ObservedState) -> bool {
     observed.pods_of(live).iter().any(|pod| pod.fault.is_some())
 }
 
-fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
+fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<Message> {
     let mut pods = observed.pods_of(live);
     // In a long rollout, some pod always starts or waits for a node. These short waits must not add up.
     let is_young = |pod: &AgentPod| observed.at.duration_since(pod.created) < PROGRESS_TIME;
@@ -62,23 +65,22 @@ fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<String> {
     if !live.is_observed() {
         return None;
     }
-    live.rollout_failure().map(str::to_owned)
+    live.rollout_failure().map(Message::from)
 }
 
 /// Describes a pod whose containers run, but whose app does not answer. Startup tasks have their own messages.
-fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
+fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<Message> {
     if observed.at.duration_since(pod.created) < USUAL_START {
         return None;
     }
-    let AgentPod {
-        name, namespace, ..
-    } = pod;
+    let name = &pod.name;
     let symptom = observed
         .problem(pod, ProblemKind::NoRunner)
         .or_else(|| observed.app_problem(pod))?;
-    Some(format!(
-        "pod {name}: {symptom}; more: kubectl describe pod {name} --namespace {namespace}"
-    ))
+    Some(
+        message!["pod {name}: ", symptom]
+            .suggesting("more", Remedy::DescribePod { pod: name.clone() }),
+    )
 }
 
 #[cfg(test)]

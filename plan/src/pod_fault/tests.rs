@@ -46,6 +46,12 @@ fn cause(pod: &Pod) -> Option<String> {
     Some(fault.split_once("; ").unwrap().0.to_owned())
 }
 
+fn written(message: Message) -> String {
+    message
+        .written_for(&Place::of_app("prod", "shop"))
+        .to_string()
+}
+
 #[test]
 fn a_pod_without_a_node_has_a_fault_after_15_seconds_unless_a_gate_holds_it() {
     for (reason, age, expected) in [
@@ -195,10 +201,10 @@ fn an_app_leaves_its_crash_loop_when_it_has_run_long_enough() {
 
 #[test]
 fn a_crash_explains_a_run_unless_it_is_part_of_a_quick_loop_or_a_deploy() {
-    let crash = format!("the app exited with code 1 [{MORE}]");
+    let crash = format!("the app exited with code 1; {MORE}");
     for (restarts, lifetime, is_kept) in [(3, 1, true), (4, 59, false), (4, 60, true)] {
         let pod = with_container(&restarted(restarts, lifetime, 1));
-        let message = termination_of(&pod, &[], NOW).map(|end| end.message);
+        let message = termination_of(&pod, &[], NOW).map(|end| written(end.message));
         assert_eq!(message.as_ref(), is_kept.then_some(&crash));
         assert_eq!(termination_of(&deleted(pod), &[], NOW), None);
     }
@@ -290,7 +296,7 @@ fn an_end_that_kubelet_has_caused_names_the_probe() {
         assert!(
             end.message.starts_with(expected),
             "{times:?}: {}",
-            end.message
+            end.message.as_str()
         );
         assert_eq!(
             find(&pod, &events, None, NOW).is_some(),
@@ -315,7 +321,7 @@ fn a_pod_without_containers_quotes_its_newest_warning_whatever_it_says() {
     events.push(event("Normal", "Pulling", "an image", [1, 1]));
     let fault = find(&pod, &events, None, NOW).unwrap();
     assert_eq!(
-        fault.to_string(),
+        written(fault.message()),
         format!("pod web-0: FailedMount: /srv/files is not a directory; {MORE}")
     );
     assert_eq!(

@@ -114,7 +114,7 @@ impl<'a> TestResults<'a> {
                 }
                 _ => None,
             };
-            let text = advice.unwrap_or_else(|| error.message.clone());
+            let text = advice.unwrap_or_else(|| error.message.to_string());
             parts
                 .entry((connection.client.server(), text))
                 .or_default()

@@ -79,7 +79,7 @@ fn receiver(
         name,
         kind,
         schedules,
-        details,
+        details: details.unwrap_or_default(),
         mentions,
     }
 }

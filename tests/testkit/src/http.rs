@@ -20,9 +20,21 @@ pub async fn get(address: SocketAddr, path: &str) -> io::Result<String> {
 /// # Errors
 /// There is no response.
 pub async fn get_with_status(address: SocketAddr, path: &str) -> io::Result<(u16, String)> {
+    get_with_headers(address, path, "").await
+}
+
+/// Does the same with further lines in the head of the request, each with its line break.
+///
+/// # Errors
+/// There is no response.
+pub async fn get_with_headers(
+    address: SocketAddr,
+    path: &str,
+    headers: &str,
+) -> io::Result<(u16, String)> {
     let mut socket = TcpStream::connect(address).await?;
     socket
-        .write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes())
+        .write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n{headers}\r\n").as_bytes())
         .await?;
     let mut text = String::new();
     socket.read_to_string(&mut text).await?;

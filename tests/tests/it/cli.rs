@@ -298,7 +298,7 @@ async fn nightly_commands_show_and_control_the_schedules_of_a_cluster() {
     });
     assert!(gets_tick, "{calls:#?}");
     let again = format!(
-        "run it again: cabloy run --namespace {} report",
+        "run it again: cabloy run report --failed --namespace {} --app shop",
         stage.namespace()
     );
     admin

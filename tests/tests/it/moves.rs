@@ -99,7 +99,7 @@ async fn nightly_the_masters_of_the_election_can_be_replaced_in_every_way() {
             let status = stage.shop().await.status.unwrap_or_default();
             let message = status
                 .redlock_move
-                .map_or_default(|redlock_move| redlock_move.message);
+                .map_or_default(|redlock_move| redlock_move.message.to_string());
             let seen = message.contains("mistyped:6379/0");
             seen.then_some(()).ok_or(message)
         },

@@ -102,7 +102,7 @@ impl Processes {
                 } else {
                     ProblemKind::NativeStartupRunning
                 },
-                message: startup.progress(now),
+                message: startup.progress(now).into(),
                 path: None,
             });
         }
@@ -123,7 +123,7 @@ impl Processes {
 
 fn replace_symptoms(status: &mut AgentStatus, startup: &RunningStartup, now: Timestamp) {
     if !status.app.healthy {
-        status.app.message = Some(startup.progress(now));
+        status.app.message = Some(startup.progress(now).into());
     }
     if startup.age(now) < UNHEALTHY_AFTER {
         remove_symptoms(status);
@@ -133,7 +133,7 @@ fn replace_symptoms(status: &mut AgentStatus, startup: &RunningStartup, now: Tim
         if problem.reason == ProblemKind::AppUnhealthy {
             // The operator copies this message into the agents' file, so it must not change each second.
             let name = startup.name();
-            problem.message = format!("{name} has not finished within {UNHEALTHY_AFTER:#}");
+            problem.message = format!("{name} has not finished within {UNHEALTHY_AFTER:#}").into();
         }
     }
 }
@@ -202,7 +202,7 @@ mod tests {
         status
             .problems
             .iter()
-            .map(|problem| format!("{}: {}", problem.reason, problem.message))
+            .map(|problem| format!("{}: {}", problem.reason, problem.message.as_str()))
             .collect()
     }
 

@@ -4,8 +4,9 @@
 //! for each failure whether it blocks. This module finds the failure that does, and says what to do.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::{agent_status::BootState, foreign_text::ForeignText, one_line::one_line};
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +30,16 @@ pub(crate) struct StartupFailure {
 }
 
 impl StartupFailure {
+    pub(crate) fn describe(&self) -> Message {
+        let cause = if self.database_is_newer {
+            "the image is older than the database, so "
+        } else {
+            ""
+        };
+        let startup = &self.startup;
+        message!["{cause}startup {startup} failed"].quoting(&one_line(&self.message))
+    }
+
     /// Returns advice for the end of a message.
     ///
     /// It never suggests to go on without a startup of the framework, whose modules begin with `a-`. A tenant that has
@@ -63,20 +74,6 @@ pub(super) fn is_migration(startup: &str) -> bool {
     matches!(startup, "a-version:databaseInit" | "a-version:instanceInit")
 }
 
-impl fmt::Display for StartupFailure {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.database_is_newer {
-            formatter.write_str("the image is older than the database, so ")?;
-        }
-        write!(
-            formatter,
-            "startup {} failed: {}",
-            self.startup,
-            one_line(&self.message)
-        )
-    }
-}
-
 impl Processes {
     pub(crate) fn failures(&self) -> BTreeSet<&StartupFailure> {
         if !self.are_watched {
@@ -87,11 +84,11 @@ impl Processes {
     }
 
     /// Returns the failure that keeps the pod unready.
-    pub(crate) fn blocker(&self) -> Option<String> {
+    pub(crate) fn blocker(&self) -> Option<Message> {
         self.failures()
             .into_iter()
             .find(|failure| failure.blocks)
-            .map(|failure| format!("{failure}{}", failure.remedy()))
+            .map(|failure| failure.describe().then(failure.remedy()))
     }
 
     /// Vona passes its health check before the startups of its tenants have finished, so both count.

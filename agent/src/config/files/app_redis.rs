@@ -269,7 +269,7 @@ impl AppRedis {
             if own.is_some_and(|own| own.location.server != active.location.server) {
                 let server = self
                     .server_at(&active.location)
-                    .map_err(|problem| problem.message);
+                    .map_err(|problem| problem.message.to_string());
                 if let Some(server) = server.or_log("read the login of a borrowed server") {
                     borrowed.insert(name.clone(), server);
                 }

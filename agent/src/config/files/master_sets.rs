@@ -43,9 +43,9 @@ pub(super) fn read_masters(sets: &[ListedMasters], app_redis: &AppRedis) -> Usab
             match app_redis.server(client, &format!("{}[{index}]", set.field)) {
                 Ok(found) => masters.push(found),
                 Err(problem) if sets.len() > 1 || app_redis.is_other_master(client) => {
-                    log_ignored("read the secrets of a master", &problem.message);
+                    log_ignored("read the secrets of a master", &problem.message.as_str());
                     let master = read_server(&without_secrets(client), &set.field)
-                        .map_err(|problem| problem.message);
+                        .map_err(|problem| problem.message.to_string());
                     if let Some(master) = master.or_log("use a master without its secrets") {
                         usable.without_secrets.insert(master.address());
                         masters.push(master);

@@ -44,7 +44,7 @@ fn messages(dir: &Path) -> Vec<String> {
             format!(
                 "{} {} {}",
                 problem.reason,
-                problem.message,
+                problem.message.as_str(),
                 problem.path.unwrap_or_default()
             )
         })
@@ -207,7 +207,7 @@ fn a_url_in_a_secret_has_all_parts() {
         let Problem { message, .. } = read(no_host, json!({})).unwrap_err();
         assert!(
             message.contains("is no host name") && !message.contains("hidden"),
-            "{message}"
+            "{message:?}"
         );
     }
     for invalid in ["http://redis", "redis://:hidden@", "rediss://a:b"] {

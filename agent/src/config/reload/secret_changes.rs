@@ -116,7 +116,10 @@ fn apply_secret_tests(
         .map(|(_, problem)| problem.clone())
         .collect();
     for Problem { message, .. } in rejected.difference(&config.rejected_secrets) {
-        tracing::warn!(error = message, "keeps the former contents of a Secret");
+        tracing::warn!(
+            error = message.as_str(),
+            "keeps the former contents of a Secret"
+        );
     }
 
     let has_new_time = !tests.has_failed && config.secrets_at != written_at;
@@ -196,7 +199,8 @@ async fn test_login(app_redis: &AppRedis, login: &Login, kept: KeptLogins) -> Ou
             "Secret {} has changed, and its new contents do not work ({error}); running pods keep \
              the former ones, but a new pod would fail: correct the Secret, or let Redis accept it",
             Vec::from_iter(secrets).join(" or ")
-        ),
+        )
+        .into(),
         path: Some(server.endpoint.to_string()),
     }))
 }

@@ -59,7 +59,10 @@ pub async fn read(
 ) -> Result<JobData, JobDataError> {
     let app_redis = boot_dir.and_then(AppRedis::read).unwrap_or_default();
     let loaded = files::load_for_app(config_dir, Arc::new(app_redis)).map_err(|invalid| {
-        let problems = invalid.problems.into_iter().map(|problem| problem.message);
+        let problems = invalid
+            .problems
+            .into_iter()
+            .map(|problem| problem.message.to_string());
         JobDataError::Config(problems.collect::<Vec<_>>().join("; "))
     })?;
     let mut store = QueueStore::open(&RoleConnections::default(), &loaded).await?;

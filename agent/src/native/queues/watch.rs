@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::job_report::app_options;
 use cabloy_crds::native_requests::JobReceipt;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{QueueCounts, QueueReport, StallingJob};
@@ -151,7 +150,7 @@ async fn poll(
     let saved = update_conditions(&mut store, &mut queues, &locked, now).await;
     let by_tenant = false;
     let totals = QueueReport::new(backlog::evaluate(&queues, framework, now), by_tenant).queues;
-    let mut problems = warnings(&store, &queues, &totals, &loaded.file.cluster, now);
+    let mut problems = warnings(&store, &queues, &totals, now);
 
     let requested = state.requests.carry_out(&mut store, now).await;
     let removed = remove_old_jobs(&mut store, state.finder.names(), &queues, loaded).await;
@@ -262,12 +261,9 @@ fn warnings(
     store: &QueueStore<'_>,
     queues: &[Queue],
     totals: &[QueueCounts],
-    cluster: &str,
     now: Timestamp,
 ) -> Vec<Problem> {
     let framework = store.framework;
-    let (namespace, app) = cluster.split_once('/').unwrap_or_default();
-    let options = app_options(namespace, app);
     let stuck = totals
         .iter()
         .filter_map(|queue| stuck_warning(queue, framework));
@@ -275,13 +271,9 @@ fn warnings(
     let job_queues = queues
         .iter()
         .filter(|queue| !store.is_schedule_queue(&queue.name));
-    let failing = failing_warnings(job_queues, framework, &options, now);
-    let stalling = totals
-        .iter()
-        .filter_map(|queue| queue.stalling_warning(&options));
-    let long = totals
-        .iter()
-        .filter_map(|queue| queue.long_job_hint(&options));
+    let failing = failing_warnings(job_queues, framework, now);
+    let stalling = totals.iter().filter_map(QueueCounts::stalling_warning);
+    let long = totals.iter().filter_map(QueueCounts::long_job_hint);
 
     let mut warnings: Vec<_> = stalling
         .chain(stuck)
@@ -312,7 +304,7 @@ fn queue_problem(loaded: &LoadedConfig, verb: &str, error: &CountError) -> Probl
         } else {
             ProblemKind::QueuesUnknown
         },
-        message: format!("the jobs cannot be {verb}: {error}{fix}"),
+        message: format!("the jobs cannot be {verb}: {error}{fix}").into(),
         path: Some("queues".to_owned()),
     }
 }

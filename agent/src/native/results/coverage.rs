@@ -82,7 +82,7 @@ fn suspension_of_unknown_schedule(
 fn problem(reason: ProblemKind, message: String) -> Problem {
     Problem {
         reason,
-        message,
+        message: message.into(),
         path: None,
     }
 }

@@ -107,7 +107,8 @@ fn waits_for(server: &str, schedule: &str, trigger: &str) -> Problem {
             "the leader cannot read {server}, where the manual run {trigger} of {schedule} may \
              have \
              started: it waits until that server is read, or the move of the queues has ended"
-        ),
+        )
+        .into(),
         path: None,
     }
 }

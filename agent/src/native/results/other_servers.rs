@@ -100,7 +100,7 @@ impl OtherServer {
         results: &mut SavedResults,
     ) -> Result<Self, Error> {
         let server = context.app_redis.server(&end.client, &end.role);
-        let server = server.map_err(|problem| Error::NoLogin(problem.message))?;
+        let server = server.map_err(|problem| Error::NoLogin(problem.message.to_string()))?;
         let mut connection = connect_to_read(&server).await.map_err(Error::Redis)?;
         if end.ownership != Ownership::Confirmed {
             let owners = Owners::read(&mut connection, &context.keys.root(), context.file).await?;

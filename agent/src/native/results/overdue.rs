@@ -6,6 +6,9 @@
 use std::time::Duration;
 
 use cabloy_crds::agent_status::DelayedTick;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use jiff::Timestamp;
 
 use super::next_ticks::{NextJob, TenantQueue, time};
@@ -79,25 +82,29 @@ impl TenantQueue<'_> {
         delay > period.min(MAX_ALLOWED_DELAY_MS)
     }
 
-    fn cause_of_delay(&self, next_job: NextJob, blocking: Option<&NativeJob>) -> String {
+    fn cause_of_delay(&self, next_job: NextJob, blocking: Option<&NativeJob>) -> Message {
         let subject = match self.tenant {
             "" => "it".to_owned(),
             tenant => format!("for tenant {tenant}, it"),
         };
         if next_job == NextJob::Missing {
-            return format!("{subject} has no job in Redis, and no pod has added one again");
+            return message!("{subject} has no job in Redis, and no pod has added one again");
         }
         let Some(NativeJob {
             schedule, start, ..
         }) = blocking
         else {
-            return format!("{subject} waits for a worker: see cabloy queues --tenants");
+            return message!["{subject} waits for a worker"]
+                .suggesting("its queue", Remedy::Tenants);
         };
         match start {
             Some(start) => {
-                format!("{subject} waits behind {schedule}, which runs since {start:.0}")
+                message![
+                    "{subject} waits behind {schedule}, which runs since ",
+                    Message::second(*start)
+                ]
             }
-            None => format!("{subject} waits behind {schedule}"),
+            None => message!["{subject} waits behind {schedule}"],
         }
     }
 }
@@ -213,7 +220,10 @@ mod tests {
             let cause = String::new();
             let due = time(due);
             let mut observed = Observed {
-                delayed: Some(DelayedTick { due, cause }),
+                delayed: Some(DelayedTick {
+                    due,
+                    cause: cause.into(),
+                }),
                 ..Observed::default()
             };
             observed.excuse_tick_before(time(1_000), Duration::from_secs(watched_for));

@@ -13,6 +13,8 @@ use cabloy_crds::agent_status::{
 };
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::history::Row;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +31,9 @@ const MISSING_FOR: SignedDuration = SignedDuration::from_mins(3);
 const MAX_STARTED_TRIGGERS: usize = 8;
 
 const NO_RESULT: &str = "NoResult";
+
+/// Reason of a tick whose job has not called the app.
+const SKIPPED: &str = "Skipped";
 
 /// How a job has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -381,7 +386,7 @@ impl ScheduleRecord {
             JobOutcome::Skipped | JobOutcome::NotWanted => {
                 let message =
                     "the pod that took the job has another timetable, or lacks the schedule";
-                self.record_failure(job.tenant, "Skipped", message.to_owned());
+                self.record_failure(job.tenant, SKIPPED, message.to_owned());
             }
         }
     }
@@ -472,7 +477,7 @@ impl ScheduleRecord {
                 tick,
                 verdict: Verdict::Unknown,
                 reason: NO_RESULT.to_owned(),
-                message: "the tick has left the queue without a result".to_owned(),
+                message: "the tick has left the queue without a result".into(),
                 attempts: 0,
                 ..FinishedRun::done(now)
             };
@@ -488,6 +493,11 @@ impl ScheduleRecord {
             ..FinishedRun::done(run.end)
         };
         let (reason, error) = self.error.clone();
+        let error = if reason == SKIPPED {
+            Message::from(error)
+        } else {
+            Message::quote(error)
+        };
         let message = match (self.failing.len(), self.tenants) {
             (0, _) if run.awaited.is_empty() => return done,
             (0, all) => {
@@ -499,16 +509,18 @@ impl ScheduleRecord {
                 return FinishedRun {
                     verdict: Verdict::Unknown,
                     reason: NO_RESULT.to_owned(),
-                    message,
+                    message: message.into(),
                     ..done
                 };
             }
             // The app has only the default tenant.
             (1, 1) if self.failing.contains("") => error,
-            (failed, all) => format!(
-                "{failed} of {all} tenants failed ({}): {error}",
-                list_tenants(&self.failing)
-            ),
+            (failed, all) => message![
+                "{failed} of {all} tenants failed (",
+                list_tenants(&self.failing),
+                "): ",
+                error
+            ],
         };
         FinishedRun {
             verdict: Verdict::Failed,

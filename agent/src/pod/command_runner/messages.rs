@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::CommandsFile;
 use cabloy_crds::foreign_text::ForeignText;
+use cabloy_crds::message::Message;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
     COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind, UNREADABLE_RESULT,
@@ -185,9 +186,9 @@ pub(super) struct LastLines {
 
 impl LastLines {
     /// Returns `how` and the lines. Any of them may have the cause, so a long one leaves room for the later ones.
-    fn after(&self, how: &str) -> String {
+    fn after(&self, how: &str) -> Message {
         if self.line.is_empty() {
-            return how.to_owned();
+            return how.into();
         }
         let lines: Vec<_> = self.earlier_lines.iter().chain([&self.line]).collect();
         let share = QUOTE_LENGTH / lines.len();
@@ -202,13 +203,13 @@ impl LastLines {
             .iter()
             .map(|line| ForeignText::<QUOTE_LENGTH>::with_limit(line, limit.max(share)).to_string())
             .collect();
-        format!("{how}: {}", quoted.join(" | "))
+        Message::from(how).quoting(&quoted.join(" | "))
     }
 }
 
 impl Ending {
     pub(super) fn outcome(self, call: &Call) -> Outcome {
-        let failed = |reason, message: &str| outcome_now(OutcomeKind::Failed, reason, message);
+        let failed = |reason, message: Message| outcome_now(OutcomeKind::Failed, reason, message);
         let deferred = |reason, why: &str| Outcome {
             retry_after_ms: Some(DEFERRED_MS),
             ..not_started(reason, why)
@@ -222,15 +223,15 @@ impl Ending {
                 ..outcome_now(OutcomeKind::Done, "", "")
             },
             Self::Exited { code, output } => {
-                failed("CommandFailed", &output.after(&format!("exit code {code}")))
+                failed("CommandFailed", output.after(&format!("exit code {code}")))
             }
             Self::Killed {
                 memory: Some(shortage),
                 ..
-            } => failed(COMMAND_OUT_OF_MEMORY, &shortage.describe()),
+            } => failed(COMMAND_OUT_OF_MEMORY, shortage.describe().into()),
             Self::Killed { signal, output, .. } => failed(
                 "CommandFailed",
-                &output.after(&format!("killed by {signal}")),
+                output.after(&format!("killed by {signal}")),
             ),
             Self::Stopped { cause, output } => {
                 let (reason, how) = match cause {
@@ -239,11 +240,11 @@ impl Ending {
                     StopCause::Shutdown => (CONNECTION_BROKE, "ended with its pod"),
                     StopCause::Unknown => ("CommandFailed", "ended by its runner"),
                 };
-                failed(reason, &output.after(how))
+                failed(reason, output.after(how))
             }
             Self::UnknownRun => failed(
                 CONNECTION_BROKE,
-                "ended with the app's container or with its runner",
+                "ended with the app's container or with its runner".into(),
             ),
             Self::CannotStart {
                 error,
@@ -253,7 +254,7 @@ impl Ending {
                     format!("{error}: the image has no such program, or its PATH lacks it");
                 outcome_now(OutcomeKind::Rejected, "CommandNotFound", &message)
             }
-            Self::CannotStart { error, .. } => failed("CommandFailed", &error),
+            Self::CannotStart { error, .. } => failed("CommandFailed", error.into()),
             Self::Unknown => {
                 let message = "the runner reports an end that this agent does not know";
                 outcome_now(OutcomeKind::Rejected, UNREADABLE_RESULT, message)
@@ -285,13 +286,13 @@ mod tests {
         let message = output.after("exit code 1");
         assert!(
             message.starts_with("exit code 1: postgres://***@db/shop | xxx"),
-            "{message}"
+            "{message:?}"
         );
         assert!(
             message.contains("x … x")
                 && message.ends_with("x | no ink")
                 && message.chars().count() < 500,
-            "{message}"
+            "{message:?}"
         );
     }
 

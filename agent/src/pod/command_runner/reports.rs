@@ -75,7 +75,8 @@ impl Mismatch {
             message: format!(
                 "{commands} run {difference}, because they inherit from {program}, the \
                  container's first Node.js process: {advice}"
-            ),
+            )
+            .into(),
             path: None,
         }
     }
@@ -117,7 +118,7 @@ mod tests {
             let message = mismatch.problem().message;
             assert!(
                 message.starts_with(difference) && message.contains(advice),
-                "{message}"
+                "{message:?}"
             );
         }
     }

@@ -111,10 +111,10 @@ impl ReceiverState {
     }
 }
 
-/// Removes the text that may come from the app or from Redis.
+/// Removes the app's texts. Reason, status code, link and our own advice stay.
 fn remove_details(items: &mut [Item]) {
     for item in items {
-        item.message.clear();
+        item.message = item.message.redacted("");
     }
 }
 
@@ -263,7 +263,7 @@ impl Delivery {
         } else if is_new_url || needs_probe {
             items.insert(0, self.greeting(State::Connected));
         }
-        if self.receiver.details == Some(false) {
+        if !self.receiver.details {
             remove_details(&mut items);
         }
 
@@ -339,8 +339,10 @@ impl Delivery {
         let mut sent = self.post(dispatch, destination, &items).await;
         if matches!(sent, Err(PostError::Refused(_, Cause::Content))) {
             // The service may have refused a word of the app or of Redis.
-            debug!("sending again without details, because the service has refused the text");
-            remove_details(&mut items);
+            debug!("sending again without messages, because the service has refused the text");
+            for item in &mut items {
+                item.message = cabloy_crds::message::Message::default();
+            }
             sent = self.post(dispatch, destination, &items).await;
         }
 

@@ -7,11 +7,12 @@ use std::fmt::Write as _;
 
 use cabloy_crds::cron;
 use cabloy_crds::enums::Language;
+use cabloy_crds::one_line::one_line;
 use cabloy_crds::page::Page;
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
 use cabloy_crds::texts::{EN, Texts, ZH, fill};
-use cabloy_engine::alerts::Remedy;
 use jiff::Timestamp;
 
 use cabloy_engine::alerts::{Item, Kind, State};
@@ -25,7 +26,7 @@ const LAST_LINE_BYTES: usize = 40;
 /// Maximum length of a message of the app or of Redis, in characters. So the first line always fits.
 const MAX_MESSAGE: usize = 200;
 
-/// The same for a problem, whose cause is followed by advice or a command.
+/// The same for a problem, whose cause is followed by advice.
 const MAX_PROBLEM: usize = 500;
 
 /// Maximum size of the names that share a line, in bytes.
@@ -101,7 +102,11 @@ impl Style<'_> {
                 let overflow = lines.into_iter().skip(index).flat_map(|line| line.items);
                 return (text, overflow.collect());
             }
-            line.truncate(line.floor_char_boundary(free_bytes));
+            if line.len() > free_bytes {
+                // Half of a command could act on another app, so only the first row may be cut inside.
+                let end = line.floor_char_boundary(free_bytes);
+                line.truncate(line[..end].rfind('\n').unwrap_or(end));
+            }
             _ = write!(text, "\n{line}");
         }
         (text, Vec::new())
@@ -109,8 +114,16 @@ impl Style<'_> {
 
     /// Returns the whole command of a line.
     pub(super) fn command(&self, item: &Item) -> Option<String> {
-        let (namespace, name) = self.app()?;
-        item.command_line(namespace, name)
+        let place = self.place()?;
+        let suggested = item
+            .message
+            .suggestions()
+            .iter()
+            .map(|suggestion| &suggestion.remedy);
+        item.command
+            .iter()
+            .chain(suggested)
+            .find_map(|remedy| remedy.command(&place))
     }
 
     /// Returns the page of the run that a line is about, or else that of its subject or of the app.
@@ -134,12 +147,10 @@ impl Style<'_> {
         Some(url.into())
     }
 
-    /// Returns the namespace and the name with which commands select the app.
-    fn app(&self) -> Option<(&str, &str)> {
-        if !self.has_commands {
-            return None;
-        }
-        self.cluster.split_once('/')
+    /// Returns where readers run the commands.
+    fn place(&self) -> Option<Place> {
+        let (namespace, app) = self.cluster.split_once('/')?;
+        self.has_commands.then(|| Place::of_app(namespace, app))
     }
 
     fn texts(&self) -> &'static Texts {
@@ -196,6 +207,8 @@ impl Style<'_> {
             State::Connected => texts.connected,
             State::Test => texts.test,
         };
+        // The app chooses the names of its queues and schedules.
+        let names = one_line(names);
         let mut rows = vec![format!("{} {names}{rest}", headline.to_uppercase())];
         rows.extend(link.clone());
         if commands.len() > MAX_COMMANDS {
@@ -225,10 +238,15 @@ impl Style<'_> {
             item.command = schedule
                 .shards
                 .iter()
-                .find_map(|shard| shard.command)
-                .map(|remedy| match remedy {
-                    Remedy::Run(_) => Remedy::Inspect,
-                    other => other,
+                .find_map(|shard| shard.command.clone())
+                .map(|remedy| {
+                    let task = item.name.clone();
+                    match remedy {
+                        Remedy::Run { .. } | Remedy::RunTick { .. } => Remedy::Status { task },
+                        Remedy::RunFailed { .. } => Remedy::RunFailed { task },
+                        Remedy::Cancel { .. } => Remedy::Cancel { task },
+                        other => other,
+                    }
                 });
             let ranges = &mut item.failed_ticks.ranges;
             ranges.extend(
@@ -244,29 +262,43 @@ impl Style<'_> {
             _ = write!(names, " ({description})");
         }
 
-        let purpose = match item.command {
-            Some(Remedy::Rewind) => texts.to_rewind,
-            Some(Remedy::Inspect) => texts.to_inspect,
-            Some(Remedy::Cancel) => texts.to_cancel,
-            Some(Remedy::Free) => texts.to_free,
-            _ if item.ticks.is_some() => texts.to_run,
-            Some(Remedy::Repair) => texts.to_repair,
-            Some(Remedy::Run(_)) | None => texts.to_repeat,
+        let place = self.place();
+        let log = Remedy::RunLog {
+            task: item.name.clone(),
         };
-        let command = self
-            .command(&item)
-            .map(|whole| format!("{purpose}{}{whole}", texts.colon));
         Line {
             state: item.state,
             names,
             rest: self.details(&item),
-            commands: Vec::from_iter(command),
-            log: self
-                .app()
-                .and_then(|(namespace, name)| item.log_command(namespace, name)),
+            commands: place
+                .as_ref()
+                .map_or_default(|place| self.commands(&item, place)),
+            log: place
+                .filter(|_| item.is_failed_run())
+                .and_then(|place| log.command(&place)),
             link: self.link(schedule.worst),
             items: schedule.shards.iter().collect(),
         }
+    }
+
+    /// Returns a row for each command that helps. A problem has its own remedies, with English purposes.
+    fn commands(&self, item: &Item, place: &Place) -> Vec<String> {
+        let Some(remedy) = &item.command else {
+            return item.message.commands(place);
+        };
+        let texts = self.texts();
+        let purpose = match remedy {
+            Remedy::Rewind => texts.to_rewind,
+            Remedy::Status { .. } => texts.to_inspect,
+            Remedy::Cancel { .. } | Remedy::DeletePod { .. } => texts.to_cancel,
+            Remedy::ForceDeletePod { .. } => texts.to_free,
+            Remedy::Tenants => return item.message.commands(place),
+            _ if item.ticks.is_some() => texts.to_run,
+            Remedy::RunFailed { .. } => texts.to_repair,
+            _ => texts.to_repeat,
+        };
+        let command = remedy.command(place);
+        Vec::from_iter(command.map(|command| format!("{purpose}{}{command}", texts.colon)))
     }
 
     /// Returns the text after the names: the tick, the attempts, the error, and other failed or missed ticks.
@@ -320,7 +352,7 @@ impl Style<'_> {
         } else {
             MAX_MESSAGE
         };
-        let message: String = cabloy_crds::one_line::one_line(message)
+        let message: String = one_line(message.sentence())
             .chars()
             .take(max_length + 1)
             .collect();

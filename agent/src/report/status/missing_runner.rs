@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::{AgentFile, Target};
 use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_crds::message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::task_id::TaskId;
 
@@ -55,7 +56,7 @@ pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut Agen
         // The container may not have started yet, or may crash. The operator adds what Kubernetes knows of that.
         for problem in &mut status.problems {
             if is_unfinished && problem.reason == ProblemKind::AppUnhealthy {
-                problem.message = format!(
+                problem.message = message!(
                     "no runner of commands has connected, so this pod cannot run {id}, and an app \
                      that has started does not wait for it: {KEEP_THE_VARIABLE}"
                 );
@@ -104,7 +105,7 @@ mod tests {
         status
             .problems
             .iter()
-            .map(|problem| format!("{}: {}", problem.reason, problem.message))
+            .map(|problem| format!("{}: {}", problem.reason, problem.message.as_str()))
             .collect::<Vec<_>>()
             .join("\n")
     }

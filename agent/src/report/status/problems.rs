@@ -8,9 +8,11 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AppFailure, AppStatus, Problem, StartupState, StartupStatus};
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Place, describe_slow_startup};
+use cabloy_crds::schedule_state::describe_slow_startup;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::startup::StartupPlan;
 use jiff::Timestamp;
@@ -84,14 +86,17 @@ impl Overview {
         if !is_unhealthy(app, self.pod.app_age()?) {
             return None;
         }
-        let message = app.message.as_deref().unwrap_or("it has not answered yet");
-        let message = match self.request_for_worker(app) {
-            Some(task) => format!(
-                "{message}; if this is a worker, keep the requests of {task} away from it: give \
-                 the other workload a containerPort, and do not name this one in that schedule"
-            ),
-            None => message.to_owned(),
-        };
+        let mut message = app
+            .message
+            .clone()
+            .unwrap_or_else(|| "it has not answered yet".into());
+        if let Some(task) = self.request_for_worker(app) {
+            message = message![
+                message,
+                "; if this is a worker, keep the requests of {task} away from it: give the other \
+                 workload a containerPort, and do not name this one in that schedule"
+            ];
+        }
         Some(problem(ProblemKind::AppUnhealthy, message, None))
     }
 
@@ -154,26 +159,19 @@ pub(super) fn startup_problems(
         let path = TaskId::Startup(&task.name).path();
         Some(problem(
             kind,
-            format!("{}: {message}", task.name),
+            message![&task.name, ": ", message],
             Some(path),
         ))
     })
 }
 
-pub(super) fn silent_startups(startups: &[StartupStatus], place: Place<'_>) -> Vec<Problem> {
+pub(super) fn silent_startups(startups: &[StartupStatus]) -> Vec<Problem> {
     startups
         .iter()
         .filter(|task| task.silent)
         .map(|task| {
-            let id = TaskId::Startup(&task.name);
-            let advice = match (place, &task.lost_pod) {
-                (Place::App(namespace, _) | Place::Namespace(namespace), Some(pod)) => {
-                    pod.advice(namespace)
-                }
-                _ => format!("if its work has stopped, run: cabloy run {id}"),
-            };
-            let message = format!("{}; {advice}", task.message);
-            problem(ProblemKind::StartupSilent, message, Some(id.path()))
+            let path = TaskId::Startup(&task.name).path();
+            problem(ProblemKind::StartupSilent, &task.message, Some(path))
         })
         .collect()
 }
@@ -215,17 +213,23 @@ fn recent_loss(loss: StateLoss) -> Option<Problem> {
     if Timestamp::now().duration_since(at).unsigned_abs() >= STATE_LOST_SHOWN_FOR {
         return None;
     }
-    let message = format!(
-        "at {at} {cause}, and the election continued without the records of the last leader: \
+    let message = message!(
+        "at ",
+        at,
+        " {cause}, and the election continued without the records of the last leader: \
          runs around that time may have run twice; {advice}"
     );
     Some(problem(ProblemKind::StateLost, message, None))
 }
 
-pub(super) fn problem(reason: ProblemKind, message: String, path: Option<String>) -> Problem {
+pub(super) fn problem(
+    reason: ProblemKind,
+    message: impl Into<Message>,
+    path: Option<String>,
+) -> Problem {
     Problem {
         reason,
-        message,
+        message: message.into(),
         path,
     }
 }
@@ -235,7 +239,7 @@ pub(super) fn master_problem(
     node: &NodeStatus,
     without_secrets: &BTreeSet<String>,
 ) -> Option<Problem> {
-    let at_master = |reason, message| problem(reason, message, Some(node.address.clone()));
+    let at_master = |reason, message: String| problem(reason, message, Some(node.address.clone()));
     if let Some(error) = &node.error {
         if without_secrets.contains(&node.address) {
             let message = "this pod lacks a Secret of this master, so it cannot log in";

@@ -52,7 +52,7 @@ pub(super) async fn read(
                 let field = roles.first().map_or("", String::as_str);
                 let server = app_redis
                     .server(&client, field)
-                    .map_err(|problem| problem.message);
+                    .map_err(|problem| problem.message.to_string());
                 (client, roles, server)
             })
             .collect::<Vec<_>>()

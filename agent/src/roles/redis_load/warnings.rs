@@ -248,7 +248,7 @@ impl Advisor {
 fn problem(load: &ServerLoad, reason: ProblemKind, message: String) -> Problem {
     Problem {
         reason,
-        message,
+        message: message.into(),
         path: Some(load.server.clone()),
     }
 }
@@ -314,7 +314,7 @@ fn memory_warning(load: &ServerLoad, app: &App) -> Option<Warning> {
     let make_room = |role: &str| {
         let has_failed_jobs = app.jobs.is_some_and(|jobs| jobs.failed > 0);
         if role == app.queue_role && has_failed_jobs {
-            "raise maxmemory, or delete failed jobs with cabloy remove"
+            "raise maxmemory, or remove failed jobs"
         } else {
             "raise maxmemory"
         }

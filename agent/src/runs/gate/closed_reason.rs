@@ -74,8 +74,8 @@ fn describe(pod: &Pod, gate: &StartupGate, tests: &Tests) -> String {
 
 fn describe_problem(problem: &Problem) -> String {
     match &problem.path {
-        Some(path) => format!("{path}: {}", problem.message),
-        None => problem.message.clone(),
+        Some(path) => format!("{path}: {}", problem.message.as_str()),
+        None => problem.message.to_string(),
     }
 }
 
@@ -84,7 +84,14 @@ fn describe_unfinished_tasks(pod: &Pod, gate: &StartupGate) -> String {
         .tasks(pod.time())
         .into_iter()
         .filter(|task| task.state != StartupState::Done)
-        .map(|task| format!("{} is {:?} ({})", task.name, task.state, task.message))
+        .map(|task| {
+            format!(
+                "{} is {:?} ({})",
+                task.name,
+                task.state,
+                task.message.as_str()
+            )
+        })
         .collect();
     tasks.join("; ")
 }

@@ -145,7 +145,7 @@ impl Reporter {
             // `tracing` uses the field `message` for the text of the line.
             tracing::warn!(
                 schedule, %tick, trigger, backfill, pod, ?verdict, attempts, reason,
-                error = message,
+                error = message.as_str(),
                 "run finished"
             );
         } else {

@@ -119,7 +119,7 @@ fn evaluate_input(input: &Input, status: &AgentStatus) -> Option<Result<(), Stri
         .iter()
         .filter(|problem| problem.reason == ProblemKind::InvalidFile);
     if let Some(refusal) = refusals.next() {
-        return Some(Err(refusal.message.clone()));
+        return Some(Err(refusal.message.to_string()));
     }
     let report = status.schedules.first()?;
     let is_good = match input {

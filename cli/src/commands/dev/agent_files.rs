@@ -128,6 +128,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         unprobed_ports.insert(String::new(), UnprobedPort { is_declared: false });
     }
     AgentFile {
+        agent_token: None,
         resource: None,
         format: cabloy_crds::format::Format,
         cluster: format!(

@@ -160,7 +160,7 @@ impl Agents {
 
     /// Reads the status of all agents. An agent that does not answer keeps its last one.
     pub async fn poll(&mut self) -> BTreeMap<String, AgentStatus> {
-        let poll = |agent: &Running| read_status(agent.address);
+        let poll = |agent: &Running| read_status(agent.address, None);
         let answers = join_all(self.running.values().map(poll)).await;
         for (agent, answer) in self.running.values_mut().zip(answers) {
             match answer {

@@ -10,7 +10,6 @@ use jiff::Timestamp;
 use super::log::{leads, startups};
 use super::session::Session;
 use crate::model::app::{self, App, AppState};
-use crate::model::own_times::OwnTimes;
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 
@@ -61,7 +60,7 @@ fn startup(task: &StartupStatus) -> resource::StartupStatus {
         revision: Some(task.revision.clone()),
         state: task.state,
         attempt: i32::try_from(task.attempt).ok(),
-        message: Some(task.message.clone()),
+        message: task.message.clone(),
         until: task.until.map(|until| until.to_string()),
     }
 }
@@ -74,9 +73,9 @@ fn pod(agent: &AgentStatus) -> Pod {
         revision: agent.revision.hash.clone(),
         newest: true,
         draining: agent.draining,
-        app_error: (!agent.app.healthy).then(|| agent.app.message.clone().unwrap_or_default()),
+        app_error: (!agent.app.healthy)
+            .then(|| agent.app.message.as_deref().unwrap_or_default().to_owned()),
         problems: pod_problems(agent),
-        own_times: OwnTimes::of_agent(agent),
         agent_version: Some(agent.version.clone()),
         container: None,
         fault: None,

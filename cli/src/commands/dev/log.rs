@@ -8,13 +8,17 @@ use cabloy_crds::agent_status::{
     Verdict,
 };
 use cabloy_crds::history::Row;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::{ProblemKind, Source};
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
 use jiff::{Timestamp, Unit};
 
 use super::agent_files::{REVISION, describe};
+use crate::format::{in_zone, local_zone};
 use crate::model::pod::message;
 use crate::model::schedule::Schedule;
 
@@ -186,7 +190,7 @@ impl Log {
             .collect();
         let lines = problems
             .difference(&self.problems)
-            .map(|problem| Line::bad(problem.reason.as_str(), message(problem)))
+            .map(|problem| Line::bad(problem.reason.as_str(), shown(&message(problem))))
             .collect();
         self.problems = problems;
         lines
@@ -230,13 +234,9 @@ impl Log {
             self.states.insert(name.to_owned(), kind);
             if before.get(name) != Some(&kind) {
                 let state = evaluation.health.words().to_uppercase();
-                let remedy = match kind {
-                    ProblemKind::ClockAhead => "; when the clock is right, type rewind",
-                    _ => "",
-                };
                 lines.push(Line::bad(
                     name,
-                    format!("{state:<8} {}{remedy}", evaluation.message),
+                    format!("{state:<8} {}", shown(&evaluation.message)),
                 ));
             }
         }
@@ -264,11 +264,15 @@ impl Log {
         let ticks = |count: u64| format!("{count} tick{}", if count == 1 { "" } else { "s" });
         let mut lines = Vec::new();
         if *missed > missed_before {
-            let last = last_missed.map(|range| format!(", the last of {}", range.last));
+            let last = last_missed.map_or_default(|range| message![", the last of ", range.last]);
             let ticks = ticks(missed - missed_before);
-            let last = last.unwrap_or_default();
-            let text = format!(
-                "MISSED   {ticks}{last}: no agent could start it in time; r {name} runs it now"
+            let text = shown(
+                &message![
+                    "MISSED   {ticks}",
+                    last,
+                    ": no agent could start it in time"
+                ]
+                .suggesting("run it now", Remedy::Run { task: name.clone() }),
             );
             lines.push(Line::bad(name, text));
         }
@@ -294,6 +298,14 @@ impl Log {
         }
         new
     }
+}
+
+/// Returns a message with local times, and with the lines that the user can type.
+fn shown(message: &Message) -> String {
+    let sentence = in_zone(message, &local_zone());
+    [vec![sentence], message.commands(&Place::Dev)]
+        .concat()
+        .join("; ")
 }
 
 pub fn leads(agent: &AgentStatus) -> bool {
@@ -333,7 +345,7 @@ fn app(agent: &AgentStatus, address: &str) -> Option<Line> {
             "app",
             format!("nothing listens on {address}: start your app, or write its port with --port"),
         )),
-        (Some(_), false) => Some(Line::bad("app", agent.app.message.clone()?)),
+        (Some(_), false) => Some(Line::bad("app", agent.app.message.as_deref()?)),
         // One failed check is not reported, and before the first check nothing is known.
         (Some(_), true) | (None, false) => None,
     }
@@ -344,7 +356,7 @@ fn startup(task: &StartupStatus, target: &str) -> Option<Line> {
         StartupState::Done => Some(Line::good(&task.name, format!("ok       {target}"))),
         StartupState::Failed => {
             let StartupStatus { name, message, .. } = task;
-            let mut text = format!("FAILED   {target}   {message}");
+            let mut text = format!("FAILED   {target}   {}", in_zone(message, &local_zone()));
             // A task with `run: OncePerPod` has no revision, and takes no request.
             if !task.revision.is_empty() {
                 text.extend(["\nTo try it again, type r ", name, " and Enter."]);
@@ -353,7 +365,7 @@ fn startup(task: &StartupStatus, target: &str) -> Option<Line> {
         }
         StartupState::Pending if task.attempt > 0 => Some(Line::bad(
             &task.name,
-            format!("failed   {target}   {}", task.message),
+            format!("failed   {target}   {}", shown(&task.message)),
         )),
         StartupState::Pending | StartupState::Running => None,
     }
@@ -364,9 +376,7 @@ fn tick(name: &str, result: &FinishedRun, target: &str) -> Line {
         0 | 1 => String::new(),
         attempts => format!(", {attempts} attempts"),
     };
-    let FinishedRun {
-        reason, message, ..
-    } = result;
+    let (reason, message) = (&result.reason, result.message.as_str());
     let agent = result.pod.as_ref().map(|agent| format!("   by {agent}"));
     let target = format!("{target}{}", agent.unwrap_or_default());
     match result.verdict {

@@ -85,7 +85,7 @@ pub(super) async fn check(
         let warnings = notes
             .iter()
             .filter_map(WorkloadNotice::migration_message)
-            .map(|text| Section::Warnings.row(&name, text));
+            .map(|text| Section::Warnings.row(&name, text.as_str()));
         report.rows.extend(warnings);
 
         let awaits_migration = notes

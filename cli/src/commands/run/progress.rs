@@ -186,7 +186,7 @@ impl<'a> ProgressTracker<'a> {
                     None => format!("{} ", run.tick),
                 });
                 let which: String = shard.into_iter().chain(tick).collect();
-                parts.push(format!("{which}{}: {}", run.reason, run.message));
+                parts.push(format!("{which}{}", run.failure().as_str()));
             }
         }
         if self.ticks > 1 || finished < all {
@@ -218,7 +218,7 @@ fn startup_progress(app: &App, task: &str, id: &str) -> Progress {
             deadline: None,
         },
         StartupState::Done => Progress::Done,
-        StartupState::Failed => Progress::Failed(task.message.clone().unwrap_or_default()),
+        StartupState::Failed => Progress::Failed(task.message.sentence().to_owned()),
     }
 }
 

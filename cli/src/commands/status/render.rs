@@ -3,8 +3,10 @@
 use std::fmt::Write as _;
 
 use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, ReceiverStatus, StartupState, Verdict};
-use cabloy_crds::diagnosis::{Finding, log_arguments, shown};
+use cabloy_crds::diagnosis::{Finding, shown};
+use cabloy_crds::message::Suggestion;
 use cabloy_crds::problem::{ProblemKind, Source};
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::resource::StartupStatus;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::schedule_view::ScheduleView;
@@ -15,12 +17,11 @@ use jiff::tz::TimeZone;
 
 use crate::cluster::ClusterArgs;
 use crate::facts::{Fact, Topic, facts};
-use crate::format::{self, span, zoned};
+use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
-use crate::model::own_times::OwnTimes;
 use crate::model::schedule::{Past, Schedule};
 use crate::next_command::next_command;
-use crate::terminal::{self, Styled, cells, quoted};
+use crate::terminal::{self, Styled, cells};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
 pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
@@ -120,6 +121,7 @@ fn rows_of(facts: &[Fact], wanted: Section) -> Vec<Vec<Styled>> {
     let mut rows = Vec::new();
     for (index, fact) in facts.iter().enumerate() {
         rows.push(cells([&fact.title, &fact.text]));
+        rows.extend(fact.remedies.iter().map(|remedy| cells(["", remedy])));
         // Neighbours with the same command share it.
         let next = facts.get(index + 1).and_then(|next| next.command.as_ref());
         if let Some(command) = fact
@@ -177,24 +179,23 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
         .into_iter()
         .filter_map(|row| row.last().map(ToString::to_string))
         .collect();
+    let place = cluster.place(app);
+    let task = name.clone();
+    let history = Suggestion::new("past runs", Remedy::History { task: task.clone() });
     lines.push(match &app.summary_only {
         _ if schedule.is_open() && cabloy_crds::task_id::is_native(name) => {
             "Only the end of its pod stops a native run.".to_owned()
         }
-        _ if schedule.is_open() => {
-            format!("cancel: {} {}", cluster.command("cancel"), quoted(name))
-        }
+        _ if schedule.is_open() => Suggestion::new("cancel", Remedy::Cancel { task })
+            .line(&place)
+            .unwrap_or_default(),
         _ if app.leader_has_answered() => "No run is open.".to_owned(),
         why => format!(
             "Open runs are unknown: {}",
             why.as_deref().unwrap_or("no pod leads")
         ),
     });
-    lines.push(format!(
-        "past runs: {} {}",
-        cluster.command("history"),
-        quoted(name)
-    ));
+    lines.extend(history.line(&place));
     text.then(format!("\n{}\n", lines.join("\n")))
 }
 
@@ -359,16 +360,19 @@ fn startup(task: &StartupStatus) -> Vec<Styled> {
 }
 
 /// Returns the output of `cabloy status startup/NAME`.
-pub fn task(task: &StartupStatus, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
+pub fn task(task: &StartupStatus, zone: &TimeZone, place: &Place) -> Styled {
     let mut row = startup(task);
-    if let Some(message) = &task.message {
-        let times = OwnTimes::of_startups(std::slice::from_ref(task));
-        row.push(times.convert(message, zone).into());
+    if !task.message.is_empty() {
+        row.push(in_zone(&task.message, zone).into());
+    }
+    let mut message = task.message.clone();
+    if task.state == StartupState::Failed {
+        let task = TaskId::Startup(&task.name).to_string();
+        message = message.suggesting(EN.to_read_log, Remedy::RunLog { task });
     }
     let mut text = Styled::table(&[row]);
-    if task.state == StartupState::Failed {
-        let arguments = log_arguments(&TaskId::Startup(&task.name).to_string());
-        let _ = writeln!(text, "{}: {}", EN.to_read_log, cluster.command(&arguments));
+    for command in message.commands(place) {
+        let _ = writeln!(text, "{command}");
     }
     text
 }
@@ -413,71 +417,33 @@ fn details(
         shown(&app.diagnosis).filter(|finding| finding.kind().source() == Source::Schedule);
     let finding = findings.find(|finding| finding.task.as_ref() == Some(name));
     let evaluation = &schedule.evaluation;
-    let run = cluster.command("run");
-    let message = schedule.in_zone(&evaluation.message.replace('\n', " "), zone);
+    let place = cluster.place(app);
+    let message = schedule.sentence(zone).replace('\n', " ");
     let failed = schedule.results.iter().find(|run| run.has_failed());
     let failure = failed.map_or_else(|| message.clone(), |run| describe_failure(run, &own));
 
-    let has_failed_ticks = !schedule.failed_ticks.is_empty();
-    let again = if has_failed_ticks {
-        let whole = TaskId::parse(name).whole().to_string();
-        format!("{run} {} --failed", quoted(&whole))
-    } else if let Some(tick) = evaluation.tick {
-        format!(
-            "{run} {} --tick {}",
-            quoted(name),
-            format::tick(tick, &own, zone)
-        )
-    } else {
-        format!("{run} {}", quoted(name))
-    };
-
     let mut lines = match finding.map(Finding::kind) {
-        Some(ProblemKind::TickFailed | ProblemKind::TickUnknown) => {
-            vec![failure, format!("run it again: {again}")]
-        }
-        Some(ProblemKind::SchedulePaused) => vec![
-            failure,
-            format!(
-                "paused after the failure; a manual run ends the pause: {run} {name}{}",
-                if has_failed_ticks { " --failed" } else { "" }
-            ),
-        ],
+        Some(ProblemKind::TickFailed | ProblemKind::TickUnknown) => vec![failure],
+        Some(ProblemKind::SchedulePaused) => vec![failure, "paused after the failure".to_owned()],
         Some(ProblemKind::ScheduleDisabled) => vec![
             failure,
             "the app wants no further runs (410); edit the schedule to start it again".to_owned(),
         ],
-        Some(ProblemKind::TicksMissed) => vec![message, format!("run it now: {again}")],
-        Some(ProblemKind::ClockAhead) => {
-            vec![
-                message,
-                format!("when the clock is right: {}", cluster.command("rewind")),
-            ]
-        }
-        Some(ProblemKind::RunSlow) => {
-            let cancel = cluster.command(&format!("cancel {}", schedule.name));
-            vec![message, format!("{}: {cancel}", EN.to_cancel)]
-        }
-        Some(ProblemKind::RunSilent) => {
-            let advice = evaluation
-                .lost_pod
-                .as_ref()
-                .map(|pod| pod.advice(&schedule.namespace) + &cluster.connection_options());
-            [message].into_iter().chain(advice).collect()
-        }
-        Some(ProblemKind::TicksNotRepeated) => {
-            let text = schedule.not_repeated(&EN, zone).unwrap_or_default();
-            vec![format!("{text}; {}: {again}", EN.to_repair)]
-        }
+        Some(ProblemKind::TicksNotRepeated) => Vec::from_iter(schedule.not_repeated(&EN, zone)),
         Some(_) => vec![message],
         // If it has a problem, `app_problems` has the cause.
         None => Vec::new(),
     };
+    lines.extend(
+        finding
+            .iter()
+            .flat_map(|finding| finding.message.commands(&place)),
+    );
     if !evaluation.needs_attention() && !evaluation.message.is_empty() {
-        lines.insert(0, schedule.in_zone(&evaluation.message, zone));
+        lines.insert(0, schedule.sentence(zone));
     }
     lines.extend(schedule.suspended_by(&EN, zone));
-    lines.extend(finding.and_then(|finding| next_command(app, finding, cluster)));
+    lines.extend(finding.and_then(|finding| next_command(app, finding, &place)));
     std::iter::once(name.clone())
         .chain(std::iter::repeat(String::new()))
         .zip(lines)
@@ -634,7 +600,7 @@ queue   [#####---------------] 25%   50000/200000   12s
             (
                 Some(vec![report]),
                 "every 7s",
-                "run it again: cabloy run app/shop.bill\n",
+                "run it again: cabloy run app/shop.bill --namespace shop --app shop\n",
             ),
             (None, "no suspension stops them", "NotWatched"),
         ] {

@@ -20,7 +20,7 @@ fn row(app: &App, zone: &TimeZone) -> Vec<Styled> {
     let problem = match app.diagnosis.iter().find(|finding| !finding.is_hint()) {
         Some(finding) => {
             let (reason, line) = app.problem_line(finding, &EN);
-            let line = app.own_times(finding).convert(&line, zone);
+            let line = app.sentence(finding, &line, zone);
             format!("{reason}: {line}")
         }
         None if app.state == AppState::NotReady => app.message.clone(),

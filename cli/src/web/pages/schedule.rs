@@ -71,7 +71,7 @@ impl SchedulePage {
         let failure = if is_outage {
             None
         } else {
-            cause(w, schedule, zone)
+            cause(w, schedule, zone, &page.cli.place(app))
         };
         // The error at the top of the page is not repeated below.
         let quoted = schedule.failed_run();

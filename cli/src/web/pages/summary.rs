@@ -126,9 +126,11 @@ fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Probl
             is_fault,
             title,
             text,
+            remedies,
             command,
             page: more,
         } = fact;
+        let text = [vec![text], remedies].concat().join("\n");
         let (title, message) = match topic {
             // The page of the queue has the facts of the English message in the reader's language.
             Topic::Problem
@@ -154,7 +156,9 @@ fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Probl
                 let schedule = app.schedule(&title);
                 (
                     name,
-                    schedule.map_or(text, |schedule| why(w, schedule, zone)),
+                    schedule.map_or(text, |schedule| {
+                        why(w, schedule, zone, &page.cli.place(app))
+                    }),
                 )
             }
             Topic::NotReady | Topic::DetailsMissing | Topic::Detail | Topic::Recent => {

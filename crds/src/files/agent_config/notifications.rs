@@ -41,9 +41,10 @@ pub struct Receiver {
     /// Schedules that are reported to the receiver. Empty: all of them, and all other problems.
     #[serde(default, skip_serializing_if = "is_default")]
     pub schedules: Vec<String>,
-    /// Whether messages contain text of the app. Default: true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub details: Option<bool>,
+    /// Whether messages contain text of the app. It is always written, because a leader of 0.6.0 reads its absence
+    /// as true.
+    #[serde(default)]
+    pub details: bool,
     /// People whom messages about problems mention.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mentions: Vec<String>,

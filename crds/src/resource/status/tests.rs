@@ -67,7 +67,7 @@ fn the_message_of_the_last_run_begins_with_its_reason() {
         let expected = FinishedRun {
             verdict,
             reason: reason.into(),
-            message: message.into(),
+            message: Message::quote(message),
             attempts: 0,
             ..FinishedRun::done(TICK.parse::<Timestamp>().unwrap())
         };

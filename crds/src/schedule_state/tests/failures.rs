@@ -39,7 +39,7 @@ fn a_failure_names_its_tick_and_its_cause() {
     let message = "nightly at 1970-01-01T00:00:00Z: ServerError: no stock";
     assert_eq!(evaluation.problem, Some(ProblemKind::TickFailed));
     assert_eq!(evaluation.tick, Some(at(0)));
-    assert_eq!(evaluation.advice("nightly", Place::Local), message);
+    assert_eq!(evaluation.message, message);
     assert!(evaluation.needs_attention());
 }
 
@@ -122,7 +122,11 @@ fn a_paused_schedule_names_the_failure_and_is_neither_late_nor_missed() {
     assert_eq!(
         evaluation.message,
         "nightly is paused after a failure (ServerError at 1970-01-01T00:00:00Z: no stock), \
-         because pauseOnFailure is set; edit or trigger the schedule to resume it"
+         because pauseOnFailure is set"
+    );
+    assert_eq!(
+        evaluation.message.commands(&Place::Dev),
+        ["an edit or a manual run ends the pause: type r nightly"]
     );
 }
 

@@ -74,7 +74,9 @@ fn a_silent_run_without_a_known_pod_gets_no_command_to_delete_one() {
         ..nightly()
     };
     assert_eq!(
-        evaluate_report(&report, at(60)).advice("nightly", Place::Namespace("shop")),
+        evaluate_report(&report, at(60))
+            .message
+            .written_for(&Place::of_app("shop", "shop")),
         "nightly at 1970-01-01T00:00:00Z: the agent in its pod has sent no heartbeat for 30 s, \
          and the run stays open until its deadline"
     );
@@ -88,7 +90,7 @@ fn a_silent_run_names_its_deadline_in_whole_seconds_and_no_unknown_node() {
     };
     let deadline = Timestamp::from_millisecond(90_250).ok();
     assert_eq!(
-        describe_silence(Some(&pod), deadline),
+        describe_silence("nightly", Some(&pod), deadline),
         "the agent in pod web-0 has sent no heartbeat for 30 s, and the run stays open until \
          1970-01-01T00:01:30Z"
     );

@@ -7,6 +7,7 @@ use std::assert_matches;
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
+use cabloy_crds::remedy::{Place, Remedy};
 use serde_json::{Value, json};
 
 use super::*;
@@ -131,6 +132,12 @@ impl World {
 
 const DAY: i64 = 86_400;
 
+fn command_of(item: &Item) -> Option<String> {
+    item.command
+        .as_ref()?
+        .command(&Place::of_app("prod", "shop"))
+}
+
 #[test]
 fn a_failure_is_reported_once_a_day_and_its_end_after_five_quiet_minutes() {
     let mut world = World::new(2);
@@ -195,7 +202,7 @@ fn a_failure_that_a_success_has_followed_is_reported_but_not_to_a_new_receiver()
 fn a_manual_run_that_succeeds_ends_the_failure_at_once() {
     let mut world = World::new(1);
     world.finish(0, 1, "Failed", &Value::Null);
-    let command = world.items(5)[0].command_line("prod", "shop");
+    let command = command_of(&world.items(5)[0]);
     let expected = format!("cabloy run s0 --tick {} --namespace prod --app shop", at(1));
     assert_eq!(command, Some(expected));
     world.finish(0, 20, "Done", &json!({"backfill": "mei"}));
@@ -243,10 +250,10 @@ fn a_pause_is_reported_although_the_failure_is_known() {
     world.reports[0].paused = true;
     let items = world.items(10);
     assert_eq!(
-        (items[0].state, items[0].command),
+        (items[0].state, items[0].command.clone()),
         (
             State::Of(Health::Paused),
-            Some(crate::alerts::Remedy::Run(None))
+            Some(Remedy::Run { task: "s0".into() })
         )
     );
     assert_matches!(world.lines(15)[..], []);
@@ -409,11 +416,13 @@ fn a_change_of_the_leader_restarts_no_waiting_time() {
 fn a_command_quotes_the_name_of_a_native_schedule() {
     let item = Item {
         name: "app/shop.a $(b)".to_owned(),
-        command: Some(crate::alerts::Remedy::Run(None)),
+        command: Some(Remedy::Run {
+            task: "app/shop.a $(b)".into(),
+        }),
         ..Item::default()
     };
     assert_eq!(
-        item.command_line("prod", "shop").unwrap(),
+        command_of(&item).unwrap(),
         "cabloy run 'app/shop.a $(b)' --namespace prod --app shop"
     );
 }
@@ -435,7 +444,7 @@ fn the_alert_about_a_silent_run_has_the_command_that_deletes_its_pod() {
     let item = &world.items(5)[0];
     assert!(item.message.contains("pod web-0 on node n2"), "{item:?}");
     assert_eq!(
-        item.command_line("prod", "shop").unwrap(),
+        command_of(&item).unwrap(),
         "kubectl delete pod web-0 --force --namespace prod"
     );
 }

@@ -36,8 +36,11 @@ fn a_command_that_has_timed_out_waits_for_a_person_also_in_a_new_pod_and_in_an_o
             (status.state, status.is_blocked),
             (StartupState::Failed, true)
         );
+        let message = status
+            .message
+            .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"));
         for part in ["database may still work", "cabloy run startup/migrate"] {
-            assert!(status.message.contains(part), "{}", status.message);
+            assert!(message.contains(part), "{message:?}");
         }
 
         let tasks = &mut pod.file.revisions.get_mut("new").unwrap().startups;
@@ -168,7 +171,7 @@ fn a_command_that_was_killed_for_its_memory_waits_for_a_person() {
     assert!(status.is_blocked && !pod.candidacy().is_candidate());
     assert!(
         status.message.contains("raise the memory limit, and allow"),
-        "{}",
+        "{:?}",
         status.message
     );
 }

@@ -31,11 +31,15 @@ fn the_status_follows_a_retry() {
         (status.retry.as_deref(), status.delayed),
         (Some(waits), None)
     );
-    assert_eq!(status.retry_at, "1970-01-01T00:01:02Z".parse().ok());
+    let local = active
+        .status()
+        .retry
+        .unwrap()
+        .sentence_with(|_| "08:01".into());
+    assert_eq!(local, "attempt 1: R: m; the next one is at 08:01");
 
     drive(&mut active, 62_000);
     assert_eq!(active.status().retry.as_deref(), Some("attempt 2 runs"));
-    assert_eq!(active.status().retry_at, None);
 }
 
 #[test]

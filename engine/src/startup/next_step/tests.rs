@@ -98,7 +98,7 @@ fn step(file: &AgentFile, hash: &str, created: i64, records: &[Record]) -> Strin
     match plan.next_step(task, &runs, pod, at(NOW)).unwrap() {
         TaskStep::Own(NextStep::Finished(summary)) => format!("{:?}", summary.verdict),
         TaskStep::WaitFor(run) => format!("WaitFor({})", run.id),
-        TaskStep::Delegated(Delegation::Failed(summary)) => summary.message,
+        TaskStep::Delegated(Delegation::Failed(summary)) => summary.message.to_string(),
         other => format!("{other:?}"),
     }
 }
@@ -268,7 +268,11 @@ fn only_a_failed_task_without_retries_names_the_command_that_tries_again() {
     assert_eq!(status(&file, &failed("r1")).message, "ServerError: m");
     file.startups[0].retry.limit = 0;
     let message = status(&file, &failed("r1")).message;
-    assert!(message.contains("so only cabloy run"), "{message}");
+    let commands = message.commands(&cabloy_crds::remedy::Place::Dev);
+    assert_eq!(
+        commands,
+        ["retry.limit is 0, so only this tries again: type r startup/migrate"]
+    );
 }
 
 #[test]

@@ -38,8 +38,7 @@ pub(super) async fn explain(
             .find(|pod| Some(&pod.uid) == suspect.metadata.uid.as_ref())
         {
             let fault = pod_fault::find(suspect, &events, agent_of(suspect), now);
-            pod.fault = fault.as_ref().map(ToString::to_string);
-            pod.fault_command = fault.map(|fault| fault.command);
+            pod.fault = fault.as_ref().map(pod_fault::PodFault::message);
         }
     }
     stored

@@ -202,7 +202,7 @@ impl ReportedFailures {
             .values()
             .filter(|task| self.startups.get(&task.name) != Some(&task.revision))
             .map(|task| {
-                let message = task.message.as_deref().unwrap_or_default();
+                let message = task.message.as_str();
                 (
                     task.name.as_str(),
                     format!("all attempts failed; the last with {message}"),
@@ -400,7 +400,7 @@ mod tests {
             name: "migrate".into(),
             revision: Some(revision.into()),
             state,
-            message: Some("ServerError: 500".into()),
+            message: "ServerError: 500".into(),
             ..StartupStatus::default()
         };
         let with = |paused: bool, task: StartupStatus| CabloyClusterStatus {

@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::diagnosis::reported::{self, Report};
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::{Place, Remedy};
 use cabloy_crds::{
     CabloyClusterStatus,
-    agent_status::{self, AgentStatus, Problem, StartupState},
+    agent_status::{self, AgentStatus, StartupState},
     names::AGENT_PORT,
-    problem::{ProblemKind, Source},
+    problem::ProblemKind,
     resource::{LeaderStatus, StartupStatus},
-    task_id::TaskId,
-    termination::{Termination, may_cause},
 };
 use cabloy_plan::pod_fault::MAX_BACKOFF;
 use cabloy_plan::{
-    AgentPod, ChangedImage, LiveWorkload, ObservedState, PollResult, ValidatedCluster,
+    AgentPod, ChangedImage, LiveWorkload, ObservedState, PollResult, ValidatedCluster, WorkloadRef,
 };
 
 use super::native_schedules;
@@ -72,53 +74,10 @@ pub(super) fn awaits_leader(observed: &ObservedState) -> bool {
 
 /// Returns the problems that agents report, and those that the operator sees itself.
 pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Finding> {
-    let mut superseded = None;
-    // Many pods report the same problem. The status shows it once.
-    let mut problems: BTreeMap<&Problem, Vec<&AgentPod>> = BTreeMap::new();
-    for (pod, status) in answers(observed) {
-        // During a move, agents still use the former masters. They report problems of the new ones only in `next`.
-        let next = status
-            .election
-            .iter()
-            .flat_map(|election| &election.next)
-            .flat_map(|next| &next.masters)
-            .filter_map(|master| master.problem.as_ref());
-        // The operator evaluates the schedules and combines the results of a test itself.
-        let reported = status.problems.iter().filter(|problem| {
-            problem.reason.source() != Source::Schedule
-                && problem.reason != ProblemKind::RedisTestFailed
-        });
-        let revision = observed
-            .agent_file
-            .as_ref()
-            .and_then(|file| file.revisions.get(&status.revision.hash));
-        for problem in reported.chain(next) {
-            // A task that comes with its image may reach an old pod first. That must not fail the deploy.
-            if problem.reason == ProblemKind::StartupFailed
-                && revision.is_some_and(|revision| revision.outdated)
-            {
-                superseded = Some(Finding::new(
-                    ProblemKind::StartupPending,
-                    format!(
-                        "a task has failed in pod {}, which a newer revision replaces: {}",
-                        pod.name, problem.message
-                    ),
-                ));
-                continue;
-            }
-            // Only new pods can have the Secrets that a role has needed since the last edit.
-            let is_expected =
-                problem.reason == ProblemKind::MissingSecret && is_outdated(observed, pod);
-            if !is_expected {
-                problems.entry(problem).or_default().push(pod);
-            }
-        }
-    }
-    let mut findings: Vec<_> = problems
-        .into_iter()
-        .map(|(problem, pods)| from_problem(problem, &pods, observed))
+    let reports: Vec<_> = answers(observed)
+        .map(|(pod, status)| report(pod, status, observed))
         .collect();
-    findings.extend(superseded);
+    let mut findings = reported::findings(&reports);
     findings.extend(unreachable(observed));
     if needs_leader && observed.leader.is_none() && have_answered(observed) {
         findings.push(no_leader(observed));
@@ -132,7 +91,7 @@ pub(super) fn findings(observed: &ObservedState, needs_leader: bool) -> Vec<Find
                 ));
             }
             StartupState::Pending => {
-                let message = format!("task {} is pending: {}", task.name, task.message);
+                let message = message!["task ", task.name, " is pending: ", task.message];
                 findings.push(Finding::new(ProblemKind::StartupPending, message));
             }
             // Agents include failed tasks in their problems.
@@ -150,10 +109,24 @@ pub(super) fn changed_images(
     cabloy_plan::changed_images(validated, observed)
         .into_iter()
         .map(|ChangedImage { task, pod, image }| {
-            let message = format!(
-                "pod {pod} runs another build of {image} than task {task} has run on: kubectl \
-                 rollout restart gives all pods that build, and runs the task"
-            );
+            let has_pod = |reference: &&WorkloadRef| {
+                let live = observed.live(reference);
+                live.is_some_and(|live| {
+                    observed.pods_of(live).iter().any(|other| other.name == pod)
+                })
+            };
+            let workloads = observed
+                .workloads
+                .keys()
+                .filter(has_pod)
+                .map(WorkloadRef::in_kubectl)
+                .collect();
+            let message =
+                message!["pod {pod} runs another build of {image} than task {task} has run on"]
+                    .suggesting(
+                        "to give all pods that build, and run the task",
+                        Remedy::Restart { workloads },
+                    );
             Finding::new(ProblemKind::ImageChanged, message)
         })
 }
@@ -166,80 +139,31 @@ pub(super) fn add_secret_advice(findings: &mut [Finding], validated: &ValidatedC
     {
         let path = finding.path.as_deref().unwrap_or_default();
         if let Some(advice) = validated.secret_advice(path) {
-            finding.message = format!("{advice}: {}", finding.message);
+            finding.message = message!["{advice}: ", &finding.message];
         }
     }
 }
 
-fn from_problem(problem: &Problem, pods: &[&AgentPod], observed: &ObservedState) -> Finding {
-    // Such a problem is not about the pod that reports it.
-    if problem.reason.source() == Source::Leader {
-        return problem.into();
-    }
-    let others = if pods.len() > 1 {
-        format!(" and {} more", pods.len() - 1)
-    } else {
-        String::new()
-    };
-    if problem.reason == ProblemKind::AppUnhealthy
-        && let Some((pod, fault)) = pods.iter().find_map(|pod| Some((pod, pod.fault.as_ref()?)))
-    {
-        // The agent may know more, such as the startup whose failure has ended the app.
-        let symptom = &problem.message;
-        return Finding {
-            pod: Some(pod.name.clone()),
-            command: pod.fault_command.clone(),
-            ..Finding::new(
-                problem.reason,
-                format!("{fault}; {symptom} (pod {}{others})", pod.name),
-            )
-        };
-    }
-    let pod = pods.first().map_or("", |pod| &pod.name);
-    let cause =
-        recent_end(problem, pods, observed).map_or_default(|end| format!("{}; ", end.message));
-    Finding::from(&Problem {
-        message: format!("{cause}{} (pod {pod}{others})", problem.message),
-        ..problem.clone()
-    })
-}
-
-/// Returns the end of an app that may have caused a problem of these pods.
-fn recent_end<'a>(
-    problem: &Problem,
-    pods: &[&AgentPod],
+fn report<'a>(
+    pod: &'a AgentPod,
+    status: &'a AgentStatus,
     observed: &'a ObservedState,
-) -> Option<&'a Termination> {
-    let mut ends = observed
-        .terminations
-        .iter()
-        .filter(|end| pods.iter().any(|pod| pod.name == end.pod));
-    match problem.reason {
-        ProblemKind::AppUnhealthy => {
-            ends.find(|end| observed.at.duration_since(end.at) < MAX_BACKOFF)
-        }
-        // The task belongs to the start of the pod, so any end since then may have interrupted it.
-        ProblemKind::StartupFailed
-            if reason_of_failure(problem, pods, observed).is_some_and(may_cause) =>
-        {
-            ends.next()
-        }
-        _ => None,
+) -> Report<'a> {
+    let termination = observed.terminations.iter().find(|end| end.pod == pod.name);
+    let revision = observed
+        .agent_file
+        .as_ref()
+        .and_then(|file| file.revisions.get(&status.revision.hash));
+    Report {
+        pod: &pod.name,
+        status,
+        fault: pod.fault.clone(),
+        termination,
+        may_be_restarting: termination
+            .is_some_and(|end| observed.at.duration_since(end.at) < MAX_BACKOFF),
+        has_old_revision: revision.is_some_and(|revision| revision.outdated),
+        has_old_configuration: is_outdated(observed, pod),
     }
-}
-
-/// Returns the reason of the last attempt of the startup task that has failed in these pods.
-fn reason_of_failure<'a>(
-    problem: &Problem,
-    pods: &[&AgentPod],
-    observed: &'a ObservedState,
-) -> Option<&'a str> {
-    let failed = problem.path.as_deref().and_then(TaskId::from_path);
-    pods.iter()
-        .filter_map(|pod| observed.reports.get(&pod.uid)?.status())
-        .flat_map(|status| &status.startups)
-        .filter(|task| failed == Some(TaskId::Startup(&task.name)))
-        .find_map(|task| task.reason.as_deref())
 }
 
 fn unreachable(observed: &ObservedState) -> Option<Finding> {
@@ -255,69 +179,45 @@ fn unreachable(observed: &ObservedState) -> Option<Finding> {
             || (is_outdated(observed, pod) && have_answered(observed))
     };
     let advice = match failed.first()? {
-        (pod, _) if is_alone(pod) => format!("other agents answer; {}", lost_pod_advice(pod)),
-        _ => "allow it in the network policy or service mesh".to_owned(),
+        (pod, _) if is_alone(pod) => message!["other agents answer; ", lost_pod_advice(pod)],
+        _ => "allow it in the network policy or service mesh".into(),
     };
     let errors: Vec<_> = failed
         .iter()
         .map(|(pod, error)| format!("{}: {error}", pod.name))
         .collect();
-    let message = format!(
-        "the operator gets no answer from agents on port {AGENT_PORT}: {advice}: {}",
+    let message = message![
+        "the operator gets no answer from agents on port {AGENT_PORT}: ",
+        advice,
+        ": ",
         errors.join("; ")
-    );
+    ];
     Some(Finding::new(ProblemKind::NoAnswer, message))
 }
 
 /// Returns what to do about a pod that neither answers nor ends.
-pub(super) fn lost_pod_advice(pod: &AgentPod) -> String {
+pub(super) fn lost_pod_advice(pod: &AgentPod) -> Message {
     let lost = pod.as_lost();
-    format!("check {lost}; {}", lost.advice(&pod.namespace))
+    lost.suggest_deletion(message!["check {lost}"])
 }
 
 fn no_leader(observed: &ObservedState) -> Finding {
-    let elections = answers(observed).filter_map(|(_, status)| status.election.as_ref());
-    let healthy: Vec<_> = answers(observed)
-        .filter(|(_, status)| status.app.healthy)
-        .map(|(_, status)| status)
+    let agents: Vec<_> = answers(observed).map(|(_, status)| status).collect();
+    let unreachable: Vec<_> = observed
+        .pods
+        .iter()
+        .filter(|pod| matches!(observed.reports.get(&pod.uid), Some(PollResult::Failed(_))))
+        .map(|pod| pod.name.as_str())
         .collect();
-    let unfinished = healthy
-        .iter()
-        .flat_map(|status| &status.startups)
-        .find(|task| task.state != StartupState::Done);
-    let is_unreachable = |name: &&String| {
-        observed
-            .pods
-            .iter()
-            .filter(|pod| pod.name == **name)
-            .any(|pod| matches!(observed.reports.get(&pod.uid), Some(PollResult::Failed(_))))
-    };
-    let elections: Vec<_> = elections.collect();
-    if let Some(leader) = elections
-        .iter()
-        .filter_map(|election| election.leader.as_ref())
-        .find(is_unreachable)
-    {
-        let message = format!("the leader, pod {leader}, does not answer the operator");
-        return Finding::new(ProblemKind::NoLeader, message);
-    }
-    let message = match elections
-        .iter()
-        .filter(|election| election.is_candidate)
-        .count()
-    {
-        0 if healthy.is_empty() => "no leader: no app passes its health check".to_owned(),
-        0 => match unfinished {
-            Some(task) => format!("no leader: startup task {} is not done", task.name),
-            None => "no leader: no healthy pod is ready for schedules yet".to_owned(),
-        },
-        candidates => format!("no leader yet: {candidates} candidates"),
-    };
-    Finding::new(ProblemKind::NoLeader, message)
+    reported::no_leader(&agents, &unreachable)
 }
 
 /// Adds the leader and the startup tasks to the status.
-pub(super) fn add_leader_and_startups(observed: &ObservedState, status: &mut CabloyClusterStatus) {
+pub(super) fn add_leader_and_startups(
+    observed: &ObservedState,
+    status: &mut CabloyClusterStatus,
+    place: &Place,
+) {
     let election = observed
         .leader
         .as_ref()
@@ -334,18 +234,21 @@ pub(super) fn add_leader_and_startups(observed: &ObservedState, status: &mut Cab
         status.native_schedules = native_schedules::summary(leader);
     }
     if have_answered(observed) {
-        status.startups = startups(observed).into_values().map(startup).collect();
+        status.startups = startups(observed)
+            .into_values()
+            .map(|task| startup(task, place))
+            .collect();
     }
 }
 
-fn startup(task: agent_status::StartupStatus) -> StartupStatus {
+fn startup(task: agent_status::StartupStatus, place: &Place) -> StartupStatus {
     StartupStatus {
         name: task.name,
         revision: Some(task.revision).filter(|revision| !revision.is_empty()),
         state: task.state,
         attempt: i32::try_from(task.attempt).ok(),
         until: task.until.map(|until| until.to_string()),
-        message: Some(task.message).filter(|message| !message.is_empty()),
+        message: task.message.written_for(place),
     }
 }
 

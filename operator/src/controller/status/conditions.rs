@@ -8,15 +8,20 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::{ConditionStatus, ConditionType, ProblemKind, Severity, Trait};
+use cabloy_crds::remedy::Place;
 use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::agents;
 
-/// Maximum length of a condition's message. The API server accepts 32 KiB, but people do not read that much.
+/// Maximum length of a condition's message, in bytes. Its Event must hold it whole, or a command would be cut.
 const MAX_MESSAGE: usize = 1_000;
+
+/// Maximum number of findings in one message. It has no room for more.
+const MAX_JOINED: usize = 40;
 
 /// Changed condition, to be reported in an Event.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,30 +50,33 @@ pub(super) fn draft(
     type_: &'static str,
     status: ConditionStatus,
     reason: &str,
-    message: impl Into<String>,
+    message: impl Into<Message>,
 ) -> Draft {
     Draft {
         type_,
         status,
         reason: reason.to_owned(),
-        message: shortened(message.into()),
+        message: message.into().shortened(MAX_MESSAGE).to_string(),
         kind: None,
         has_pod_fault: false,
     }
 }
 
-pub(super) fn shortened(mut message: String) -> String {
-    if let Some((end, _)) = message.char_indices().nth(MAX_MESSAGE) {
-        message.truncate(end);
-        message.push('…');
-    }
-    message
+/// Returns a message as the status has it: short, and with the commands for a reader of the resource.
+pub(super) fn written(message: &Message, place: &Place) -> Message {
+    message.written_within(MAX_MESSAGE, place)
+}
+
+fn joined<'a>(messages: impl IntoIterator<Item = &'a Message>, place: &Place) -> String {
+    let first = messages.into_iter().take(MAX_JOINED);
+    written(&Message::join(first, "; "), place).to_string()
 }
 
 pub(super) fn condition(
     type_: ConditionType,
     findings: &[Finding],
     observed: &ObservedState,
+    place: &Place,
 ) -> Draft {
     let matching = || {
         findings
@@ -90,16 +98,15 @@ pub(super) fn condition(
             _ => ConditionStatus::False,
         };
         let others = matching().filter(|finding| *finding != worst);
-        let messages: Vec<_> = [worst]
+        let messages = [worst]
             .into_iter()
             .chain(others)
-            .map(|finding| finding.message.as_str())
-            .collect();
+            .map(|finding| &finding.message);
         let draft = draft(
             type_.as_str(),
             status,
             worst.kind().as_str(),
-            messages.join("; "),
+            joined(messages, place),
         );
         return Draft {
             kind: Some(worst.kind()),
@@ -179,7 +186,7 @@ pub(super) fn lack_of_evidence(
 /// Creates the summary: `Ready`, and `Reconciling` or `Stalled` if necessary.
 ///
 /// With `only_grows`, the resource was only scaled up. Then pods that are still starting do not make it unready.
-pub(super) fn summarize(findings: &[Finding], only_grows: bool) -> Vec<Draft> {
+pub(super) fn summarize(findings: &[Finding], only_grows: bool, place: &Place) -> Vec<Draft> {
     let severity = |kind: ProblemKind| match kind {
         ProblemKind::RollingOut | ProblemKind::StartupPending | ProblemKind::StartupRunning
             if only_grows =>
@@ -201,7 +208,7 @@ pub(super) fn summarize(findings: &[Finding], only_grows: bool) -> Vec<Draft> {
             "all pods are ready, and no problem is known",
         )];
     };
-    let mut messages = vec![worst.message.as_str()];
+    let mut messages = vec![&worst.message];
     if worst.kind().has(Trait::LikelyEffect) {
         let mut seen = BTreeSet::new();
         let causes = findings.iter().filter(|finding| {
@@ -217,7 +224,7 @@ pub(super) fn summarize(findings: &[Finding], only_grows: bool) -> Vec<Draft> {
         }
     }
     let reason = worst.kind().as_str();
-    let message = &messages.join("; ");
+    let message = &joined(messages, place);
     match severity(worst.kind()) {
         // `kubectl get` shows this message, so people see the warning.
         Severity::Hint | Severity::Warning => {

@@ -3,6 +3,7 @@
 //! A terminating pod normally ends within its grace period, so the other findings leave it out. On a node that has lost
 //! the API server it runs on, and gets no edit any more. On a node without power, its runs stay open.
 
+use cabloy_crds::message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_plan::{AgentPod, ObservedState, PollResult};
 
@@ -17,8 +18,7 @@ pub(super) fn findings(observed: &ObservedState) -> impl Iterator<Item = Finding
         .filter_map(|pod| {
             let work = work_of(pod, observed)?;
             let lost = pod.as_lost();
-            let advice = lost.advice(&pod.namespace);
-            let message = format!("{lost} should have ended, but {work}; {advice}");
+            let message = lost.suggest_deletion(message!["{lost} should have ended, but {work}"]);
             Some(Finding::new(ProblemKind::PodLost, message))
         })
 }

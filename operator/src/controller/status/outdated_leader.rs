@@ -5,6 +5,8 @@
 
 use cabloy_crds::agent_version::OLDEST_AGENT;
 use cabloy_crds::diagnosis::Finding;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_plan::{ObservedState, ValidatedCluster, agent_update_advice};
 
@@ -31,13 +33,14 @@ pub(super) fn add_warning(
         .collect();
     let advice = match validated {
         Some(validated) => advice(&boots, findings, observed, validated),
-        None => "correct the resource first, because no restart updates it until then".to_owned(),
+        None => "correct the resource first, because no restart updates it until then".into(),
     };
-    let message = format!(
-        "pod {} has agent {}, which is older than {OLDEST_AGENT} and may ignore parts of the \
-         resource: {advice}",
-        pod.name, agent.version
-    );
+    let (name, version) = (&pod.name, &agent.version);
+    let message = message![
+        "pod {name} has agent {version}, which is older than {OLDEST_AGENT} and may ignore parts of \
+         the resource: ",
+        advice
+    ];
     findings.retain(|finding| finding.kind() != ProblemKind::UpdateAvailable);
     findings.push(Finding::new(ProblemKind::OutdatedLeader, message));
 }
@@ -48,7 +51,7 @@ fn advice(
     findings: &[Finding],
     observed: &ObservedState,
     validated: &ValidatedCluster,
-) -> String {
+) -> Message {
     let workloads: Vec<_> = validated
         .workloads
         .iter()
@@ -59,19 +62,17 @@ fn advice(
         })
         .collect();
     if workloads.is_empty() {
-        return "let the rollout finish, which replaces it".to_owned();
+        return "let the rollout finish, which replaces it".into();
     }
 
-    let update = agent_update_advice(&validated.spec, &validated.identity.namespace, &workloads);
+    let update = agent_update_advice(&validated.spec, &workloads);
     let has_other_image = findings
         .iter()
         .any(|finding| finding.kind() == ProblemKind::UpdateAvailable);
-    if has_other_image {
-        format!("to update it, {update}")
+    let advice = if has_other_image {
+        "update it"
     } else {
-        format!(
-            "the operator injects the same image, so remove agent.image.tag from the values of \
-             its chart; then {update}"
-        )
-    }
+        "the operator injects the same image, so first remove agent.image.tag from the values of its chart"
+    };
+    Message::from(advice).suggesting(update.purpose, update.remedy)
 }

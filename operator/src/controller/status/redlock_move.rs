@@ -1,6 +1,8 @@
 //! Reports the move of the election to other masters.
 
-use cabloy_crds::object_names::ANNOTATE_OPTIONS;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::{
     agent_config::{MasterSet, RedisClient},
     agent_status::ElectionStatus,
@@ -19,7 +21,7 @@ pub(super) fn redlock_move(observed: &ObservedState) -> Option<RedlockMoveStatus
     if former.is_empty() && !election.awaits_agents {
         return None;
     }
-    let mut message = if election.awaits_agents {
+    let step = if election.awaits_agents {
         let has_left_former_masters =
             |election: &ElectionStatus| election.awaits_agents && election.epoch == newest.epoch;
         waits_for_agents(
@@ -30,11 +32,18 @@ pub(super) fn redlock_move(observed: &ObservedState) -> Option<RedlockMoveStatus
     } else {
         waits_for_masters(observed, newest)
     };
+    let mut message = Message::from(step);
     let mut reports = observed.reports.values();
     let lacks_answers =
         observed.leader.is_none() && reports.any(|report| report.status().is_none());
     if lacks_answers {
-        message += &abandon_advice(observed, newest);
+        let abandon = Remedy::Annotate {
+            key: ABANDON_MOVE.to_owned(),
+            value: format!("{REDLOCK_ROLE}/{}", newest.epoch),
+        };
+        message = message
+            .then("; agents do not answer the operator")
+            .suggesting("if the former masters do not return, abandon them", abandon);
     }
 
     Some(RedlockMoveStatus {
@@ -50,7 +59,8 @@ pub(super) fn held(edit: &RedisEdit, observed: &ObservedState) -> Option<Redlock
     let to = edit.held_masters.clone();
     let failure = edit.state.test.as_ref()?.failure.as_ref();
     let cause = failure.map_or("agents test it", |failure| &failure.message);
-    let message = format!("the election stays on the former masters until the edit works: {cause}");
+    let message =
+        message!["the election stays on the former masters until the edit works: {cause}"];
     let has_new_master = to.iter().any(|master| !from.contains(master));
     has_new_master.then_some(RedlockMoveStatus { from, to, message })
 }
@@ -69,21 +79,8 @@ pub(super) fn just_started(
     is_edited.then(|| RedlockMoveStatus {
         from,
         to,
-        message: AWAITS_LEADER.to_owned(),
+        message: AWAITS_LEADER.into(),
     })
-}
-
-/// Returns what a person can do if the former masters are lost and some agents do not answer the operator.
-fn abandon_advice(observed: &ObservedState, newest: &MasterSet) -> String {
-    let file = observed.agent_file.as_ref();
-    let cluster = file.and_then(|file| file.cluster.split_once('/'));
-    format!(
-        "; agents do not answer the operator: if the former masters do not return, abandon \
-         them: kubectl annotate cabloycluster {} {ANNOTATE_OPTIONS} \
-         {ABANDON_MOVE}={REDLOCK_ROLE}/{}",
-        cluster.map_or("", |(_, name)| name),
-        newest.epoch
-    )
 }
 
 fn addresses(set: &MasterSet) -> impl Iterator<Item = String> + '_ {
@@ -235,7 +232,7 @@ mod tests {
         );
         assert!(
             moving.message.contains("b:6379/0: no connection"),
-            "{}",
+            "{:?}",
             moving.message
         );
 
@@ -247,11 +244,18 @@ mod tests {
         };
         let mut observed = observed(&alone, has_left_former_masters);
         let message = redlock_move(&observed).unwrap().message;
-        assert!(message.ends_with("the former masters: web-1"), "{message}");
+        assert!(
+            message.ends_with("the former masters: web-1"),
+            "{message:?}"
+        );
         let silent = PollResult::Failed("no connection".into());
         observed.reports.insert("web-1".into(), silent);
         let message = redlock_move(&observed).unwrap().message;
-        assert!(message.ends_with("abandon-move=redlock/2"), "{message}");
+        let commands = message.commands(&cabloy_crds::remedy::Place::of_app("prod", "shop"));
+        assert!(
+            commands[0].ends_with("abandon-move=redlock/2 --namespace prod"),
+            "{commands:?}"
+        );
     }
 
     #[test]
@@ -260,7 +264,7 @@ mod tests {
             redlock_move: Some(RedlockMoveStatus {
                 from: vec!["a:6379/0".into()],
                 to: vec![format!("{host}:6379/0")],
-                message: String::new(),
+                message: "".into(),
             }),
             ..CabloyClusterStatus::default()
         };

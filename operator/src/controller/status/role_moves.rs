@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::{
     enums::Framework,
     names::QUEUE_ROLE,
-    object_names::{ABANDON_MOVE, ANNOTATE_OPTIONS, CONFIRM_MOVE, role_config_map},
+    object_names::{ABANDON_MOVE, CONFIRM_MOVE, role_config_map},
     problem::{ConditionStatus, ConditionType, ProblemKind},
     resource::{DataMove, RedlockMoveStatus, RoleMoveStatus},
     role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, RoleMove},
@@ -41,10 +44,12 @@ pub(super) fn role_moves(
 pub(super) fn redlock_finding(redlock_move: &RedlockMoveStatus) -> Finding {
     let RedlockMoveStatus { from, to, message } = redlock_move;
     let from = from.join(", ");
-    let message = format!(
-        "role redlock: the election moves from {from} to {}: {message}",
-        to.join(", ")
-    );
+    let message = message![
+        "role redlock: the election moves from {from} to ",
+        to.join(", "),
+        ": ",
+        message
+    ];
     Finding::new(ProblemKind::MovingData, message)
 }
 
@@ -87,7 +92,7 @@ fn report(
     let (kind, message) = if validated.agent.is_none() {
         let message = "pods have no agent that could move them; copy them yourself, or set \
                        agent.enabled to true before you edit the server";
-        (ProblemKind::DataNotMoved, message.to_owned())
+        (ProblemKind::DataNotMoved, message.into())
     } else if let Some(error) = error {
         let message = explain(error, &details, validated, role_move, observed);
         (ProblemKind::DataNotMoved, message)
@@ -96,13 +101,13 @@ fn report(
     } else {
         let mut message = match (rolling, progress, &details.awaited) {
             (true, ..) => waiting_for(pods, observed),
-            (false, _, Some(work)) => format!("waits for {work}"),
-            (false, Some(progress), None) if !progress.done => "in progress".to_owned(),
-            (false, Some(_), None) => "waits for a leader in a ready pod".to_owned(),
-            (false, None, None) => "waits for a leader".to_owned(),
+            (false, _, Some(work)) => message!["waits for {work}"],
+            (false, Some(progress), None) if !progress.done => "in progress".into(),
+            (false, Some(_), None) => "waits for a leader in a ready pod".into(),
+            (false, None, None) => "waits for a leader".into(),
         };
         if let Some(warning) = &details.warning {
-            message = format!("{message}; {warning}");
+            message = message![message, "; {warning}"];
         }
         (ProblemKind::MovingData, message)
     };
@@ -113,7 +118,7 @@ fn report(
         ProblemKind::DataNotMoved => format!("role {role}: {data} on {from} do not move to {to}"),
         _ => format!("role {role}: {data} move from {from} to {to}"),
     };
-    let finding = Finding::new(kind, format!("{summary}{counts}: {message}"));
+    let finding = Finding::new(kind, message!["{summary}{counts}: ", &message]);
     let status = RoleMoveStatus {
         role: role.clone(),
         data: data.to_owned(),
@@ -122,7 +127,7 @@ fn report(
         moved: progress.map(|progress| count(progress.moved)),
         left: progress.map(|progress| count(progress.left)),
         seconds_left: details.seconds_left.map(count),
-        message,
+        message: message.written_for(&validated.identity.place()).to_string(),
     };
     (status, finding)
 }
@@ -134,13 +139,12 @@ fn explain(
     validated: &ValidatedCluster,
     role_move: &RoleMove,
     observed: &ObservedState,
-) -> String {
-    let annotate = annotate_command(validated);
-    let request = format!("{}/{}", role_move.role, role_move.id);
+) -> Message {
     let from = role_move.from.server();
-    let confirm = format!("confirm the move: {annotate} {CONFIRM_MOVE}={request}");
-    let abandon =
-        format!("to leave them on {from}, abandon the move: {annotate} {ABANDON_MOVE}={request}");
+    let confirm = |message: Message, condition: &str| {
+        let remedy = request(CONFIRM_MOVE, &role_move.role, role_move.id);
+        message.suggesting(format!("{condition}, confirm the move"), remedy)
+    };
     let follow_or_revert = if validated.app.framework == Framework::Generic {
         let config_map = role_config_map(&validated.identity.name, QUEUE_ROLE);
         format!("let each workload read its server from ConfigMap {config_map}, or revert the edit")
@@ -152,40 +156,48 @@ fn explain(
         && validated.app.framework == Framework::Generic
         && matches!(role_move.data, MovedData::Jobs { .. });
 
-    let advice = match &details.doubt {
-        None => return format!("{error}; or, {abandon}"),
+    let error = Message::from(error);
+    let message = match &details.doubt {
+        None => error,
         Some(Doubt::ActiveWorkers { addresses }) => {
             let pods = pods_at(addresses, observed);
             if !pods.is_empty() {
-                return format!(
-                    "the app still takes jobs on {from} in pod {}, and would not see moved ones: \
-                     {follow_or_revert}",
-                    some_names(&pods)
-                );
+                let pods = some_names(&pods);
+                return message![
+                    "the app still takes jobs on {from} in pod {pods}, and would not see moved \
+                     ones: {follow_or_revert}"
+                ];
             }
             // Behind a proxy or NAT, the server sees other addresses than those of the pods.
-            format!("if the workers are this app's, {follow_or_revert}; otherwise stop them")
+            message![
+                error,
+                "; if the workers are this app's, {follow_or_revert}; otherwise stop them"
+            ]
         }
-        Some(Doubt::UndeclaredPrefix) => "if they are this app's, write that field".to_owned(),
-        _ if may_keep_workers => "wait for the end of the rollout".to_owned(),
-        Some(Doubt::NotFollowed) => {
-            format!("{follow_or_revert}; if the app has the new server in another way, {confirm}")
-        }
-        Some(Doubt::UnusedServer) => format!("if they are this app's, {confirm}"),
-        Some(Doubt::SharedOldServer) => {
-            format!("a move would take its data too: only if all of it is this app's, {confirm}")
-        }
-        Some(Doubt::SharedNewServer) => {
-            format!(
-                "name another server or database; only if this app shall use the data there, \
-                 {confirm}"
-            )
-        }
-        Some(Doubt::Unknown) => {
-            format!("if they are this app's, and none of its workers still uses {from}, {confirm}")
-        }
+        Some(Doubt::UndeclaredPrefix) => error.then("; if they are this app's, write that field"),
+        _ if may_keep_workers => error.then("; wait for the end of the rollout"),
+        Some(Doubt::NotFollowed) => confirm(
+            message![error, "; {follow_or_revert}"],
+            "if the app has the new server in another way",
+        ),
+        Some(Doubt::UnusedServer) => confirm(error, "if they are this app's"),
+        Some(Doubt::SharedOldServer) => confirm(
+            error.then("; a move would take its data too"),
+            "only if all of it is this app's",
+        ),
+        Some(Doubt::SharedNewServer) => confirm(
+            error.then("; name another server or database"),
+            "only if this app shall use the data there",
+        ),
+        Some(Doubt::Unknown) => confirm(
+            error,
+            &format!("if they are this app's, and none of its workers still uses {from}"),
+        ),
     };
-    format!("{error}; {advice}; or, {abandon}")
+    message.suggesting(
+        format!("or, to leave them on {from}, abandon the move"),
+        request(ABANDON_MOVE, &role_move.role, role_move.id),
+    )
 }
 
 fn pods_at<'a>(addresses: &BTreeSet<IpAddr>, observed: &'a ObservedState) -> Vec<&'a AgentPod> {
@@ -207,10 +219,12 @@ fn some_names(pods: &[&AgentPod]) -> String {
     names.join(", ") + others
 }
 
-/// Returns the start of the command with which a person abandons or confirms a move.
-pub(super) fn annotate_command(validated: &ValidatedCluster) -> String {
-    let name = &validated.identity.name;
-    format!("kubectl annotate cabloycluster {name} {ANNOTATE_OPTIONS}")
+/// Returns the annotation with which a person abandons or confirms a move.
+pub(super) fn request(key: &str, role: &str, id: u64) -> Remedy {
+    Remedy::Annotate {
+        key: key.to_owned(),
+        value: format!("{role}/{id}"),
+    }
 }
 
 /// Converts a number for the status, whose integers are signed.
@@ -219,20 +233,20 @@ pub(super) fn count(number: u64) -> i64 {
 }
 
 /// Names the pods for whose end a move waits, and what to do if one seems lost.
-pub(super) fn waiting_for(mut pods: Vec<&AgentPod>, observed: &ObservedState) -> String {
+pub(super) fn waiting_for(mut pods: Vec<&AgentPod>, observed: &ObservedState) -> Message {
     let seems_lost = |pod: &AgentPod| {
         let is_unreachable = matches!(observed.reports.get(&pod.uid), Some(PollResult::Failed(_)));
         pod.is_overdue || (pod.terminating && is_unreachable)
     };
     pods.sort_by_key(|pod| !seems_lost(pod));
-    let mut parts = vec!["pods still use the old server".to_owned()];
+    let mut parts = vec![Message::from("pods still use the old server")];
     if let Some(first) = pods.first() {
-        parts.push(some_names(&pods));
+        parts.push(some_names(&pods).into());
         if seems_lost(first) {
             parts.push(lost_pod_advice(first));
         }
     }
-    parts.join(": ")
+    Message::join(parts, ": ")
 }
 
 /// Adds to a True `DataMoved` how each move and switchover has ended, and whether data has stayed behind.

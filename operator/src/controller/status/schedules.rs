@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::message;
 use cabloy_crds::native_requests::suspends;
 use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
 use cabloy_crds::task_id::{TaskId, is_native};
@@ -11,9 +12,9 @@ use cabloy_crds::{
     agent_status::{self, FinishedRun},
     problem::ProblemKind,
     resource::{RequestStatus, ScheduleStatus},
-    schedule_state::{self, Evaluation, Evidence, Health, Place, evaluate},
+    schedule_state::{self, Evaluation, Evidence, Health, evaluate},
 };
-use cabloy_plan::{ClusterRef, ObservedState};
+use cabloy_plan::ObservedState;
 use jiff::Timestamp;
 
 use cabloy_crds::diagnosis::Finding;
@@ -37,7 +38,6 @@ impl Evaluated for Shard<'_> {
 pub(super) fn update(
     status: &mut CabloyClusterStatus,
     wanted: Option<&[Schedule]>,
-    identity: &ClusterRef,
     observed: &ObservedState,
     now: Timestamp,
 ) -> Vec<Finding> {
@@ -116,7 +116,7 @@ pub(super) fn update(
     if let Some(file) = &observed.agent_file {
         status.requests = RequestStatus::of(&file.operator_state.requests);
     }
-    let mut findings = findings(&evaluated, identity, observed.leader.is_some());
+    let mut findings = findings(&evaluated, observed.leader.is_some());
     let abandoned = status.requests.iter().filter_map(RequestStatus::hint);
     findings.extend(abandoned.map(|hint| Finding::new(ProblemKind::RequestAbandoned, hint)));
     findings
@@ -136,8 +136,7 @@ fn has_pod<'a>(
     observed.pods.iter().any(|pod| !pod.terminating) || (is_new && wants_pods)
 }
 
-fn findings(evaluated: &[Shard<'_>], identity: &ClusterRef, has_leader: bool) -> Vec<Finding> {
-    let place = Place::App(&identity.namespace, &identity.name);
+fn findings(evaluated: &[Shard<'_>], has_leader: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     for schedule in ScheduleView::all(evaluated) {
         let Shard(name, evaluation) = schedule.worst;
@@ -150,11 +149,15 @@ fn findings(evaluated: &[Shard<'_>], identity: &ClusterRef, has_leader: bool) ->
                     .count(evaluation.health)
                     .filter(|(same, _)| *same > 1)
                     .map(|(same, all)| format!("{same} of {all} shards, such as "));
-                let advice = shards.unwrap_or_default() + &evaluation.advice(name, place);
                 Some(Finding::of_task(
                     kind,
                     name,
-                    format!("{}: {advice}", TaskId::parse(name).path()),
+                    message![
+                        TaskId::parse(name).path(),
+                        ": ",
+                        shards.unwrap_or_default(),
+                        &evaluation.message
+                    ],
                 ))
             }
             None => None,
@@ -200,7 +203,7 @@ fn last_run(name: &str, last: Option<&FinishedRun>) -> ScheduleStatus {
         last_result: last.map(|result| result.verdict.reported()),
         message: last
             .filter(|result| !result.reason.is_empty())
-            .map(|result| format!("{}: {}", result.reason, result.message)),
+            .map(|result| result.failure().to_string()),
         ..ScheduleStatus::default()
     }
 }

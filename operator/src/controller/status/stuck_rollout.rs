@@ -3,6 +3,9 @@
 //! If a workload was broken before the edit, its new pod never becomes ready, so Kubernetes never removes the old one.
 //! Jobs on the old server then wait without a worker.
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::{master_sets::unix_time, resource::WorkloadKind};
 use cabloy_plan::{AgentPod, ObservedState, PollResult};
 
@@ -17,7 +20,7 @@ pub(super) fn stuck_pod(
     pods: &[&AgentPod],
     edited_at: u64,
     observed: &ObservedState,
-) -> Option<String> {
+) -> Option<Message> {
     if unix_time(observed.at).saturating_sub(edited_at) < ROLLOUT_SECS {
         return None;
     }
@@ -30,15 +33,16 @@ pub(super) fn stuck_pod(
         let mut siblings = pods.iter().filter(|other| other.revision == pod.revision);
         !pod.terminating && is_outdated(observed, pod) && siblings.all(|other| is_broken(other))
     })?;
-    let command = match replica_set(pod, observed) {
-        Some(name) => format!("kubectl scale replicaset {name} --replicas=0"),
-        None => format!("kubectl delete pod {}", pod.name),
+    let name = &pod.name;
+    let remedy = match replica_set(pod, observed) {
+        Some(replica_set) => Remedy::ScaleToZero { replica_set },
+        None => Remedy::DeletePod { pod: name.clone() },
     };
-    Some(format!(
-        "pod {} still uses the old server, because its app does not work and the rollout does not \
-         replace it: repair the workload, or end its old pods: {command}",
-        pod.name
-    ))
+    let message = message![
+        "pod {name} still uses the old server, because its app does not work and the rollout does \
+         not replace it: repair the workload"
+    ];
+    Some(message.suggesting("or end its old pods", remedy))
 }
 
 /// Returns the name of the pod's `ReplicaSet`, if it belongs to a Deployment. That would replace a deleted pod by an

@@ -1,5 +1,7 @@
 //! Reports switchovers: what an open one waits for, and the pause of a finished one.
 
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
 use cabloy_crds::{
     CabloyClusterStatus,
     names::BROADCAST_ROLE,
@@ -13,7 +15,7 @@ use cabloy_crds::{
 };
 use cabloy_plan::{AgentPod, ObservedState, SwitchoverReports, ValidatedCluster, pods_in_the_way};
 
-use super::role_moves::{annotate_command, count, waiting_for};
+use super::role_moves::{count, request, waiting_for};
 use super::stuck_rollout::stuck_pod;
 use cabloy_crds::diagnosis::Finding;
 
@@ -33,8 +35,7 @@ pub(super) fn update(
     for open in &state.open {
         let reports = SwitchoverReports::of(observed, open);
         let pods = pods_in_the_way(&validated.app.name, state, observed, open);
-        let problem =
-            problem(validated, open, &reports).or_else(|| stuck_pod(&pods, open.id, observed));
+        let problem = problem(open, &reports).or_else(|| stuck_pod(&pods, open.id, observed));
         let (kind, message) = match problem {
             Some(problem) => (ProblemKind::DataNotMoved, problem),
             None => (
@@ -49,7 +50,8 @@ pub(super) fn update(
             "role {}: the app switches from {from} to {to}",
             roles.join(", ")
         );
-        findings.push(Finding::new(kind, format!("{summary}: {message}")));
+        findings.push(Finding::new(kind, message!["{summary}: ", &message]));
+        let message = message.written_for(&validated.identity.place()).to_string();
 
         status.moves.extend(roles.into_iter().map(|role| {
             let data = if role == BROADCAST_ROLE {
@@ -84,16 +86,10 @@ fn finished(finished: &FinishedSwitchover) -> SwitchoverStatus {
 }
 
 /// Returns what a person has to repair, and how to continue without that.
-fn problem(
-    validated: &ValidatedCluster,
-    open: &Switchover,
-    reports: &SwitchoverReports<'_>,
-) -> Option<String> {
+fn problem(open: &Switchover, reports: &SwitchoverReports<'_>) -> Option<Message> {
     let from = &open.from.server;
-    let annotate = annotate_command(validated);
     let role = open.roles().into_iter().next()?;
-    let request = format!("{role}/{}", open.id);
-    let abandon = format!("{annotate} {ABANDON_MOVE}={request}");
+    let abandon = request(ABANDON_MOVE, &role, open.id);
 
     let dead_after = DEAD_AFTER.as_secs();
     let is_long = |outage: &Outage| outage.seconds >= SHORT_OUTAGE_SECS;
@@ -102,48 +98,49 @@ fn problem(
         && cause != OutageCause::MissingSecret
     {
         return Some(if matches!(open.stage, Stage::Withdrawing(_)) {
-            format!(
+            message![
                 "{error}; it is unknown whether the app has switched, so the next edit waits for \
-                 up to {dead_after} s; to go on with the keys on {from} now: {abandon}"
-            )
+                 up to {dead_after} s"
+            ]
+            .suggesting(format!("to go on with the keys on {from} now"), abandon)
         } else {
-            format!("{error}; new pods wait for it: bring it back, or revert the edit")
+            message!["{error}; new pods wait for it: bring it back, or revert the edit"]
         });
     }
 
     if let Some(Outage { error, .. }) = reports.old_server_outage().filter(is_long) {
-        return Some(format!(
-            "{error}; if that lasts {dead_after} s, new pods go on without its keys; to let \
-             them do so now: {abandon}"
-        ));
+        let message =
+            message!["{error}; if that lasts {dead_after} s, new pods go on without its keys"];
+        return Some(message.suggesting("to let them do so now", abandon));
     }
     if let Some(outage) = reports.longest_old_server_outage()
         && is_long(outage)
     {
-        return Some(format!(
-            "some pods cannot use {from}: {}; repair that, or switch without its keys: {abandon}",
-            outage.error
-        ));
+        let message = message!["some pods cannot use {from}: ", &outage.error];
+        return Some(message.suggesting("repair that, or switch without its keys", abandon));
     }
 
-    let way_out =
-        format!("the app works on {from} meanwhile; to switch without its keys: {abandon}");
+    let waits = |cause: &str| message!["{cause}; the app works on {from} meanwhile"];
+    let without_keys = "to switch without its keys";
     match reports.delay()? {
         Delay::Retrying(_) => None,
         // The next attempt removes this delay.
         Delay::Stuck(_) if reports.can_skip_keys() && open.skips_keys => None,
-        Delay::Stuck(cause) if reports.can_skip_keys() => Some(format!(
-            "{cause}; the app works on {from} meanwhile; remove the cause, or switch with all \
-             that can be copied: {annotate} {CONFIRM_MOVE}={role}/{}",
-            open.skip_id.unwrap_or(open.id)
+        Delay::Stuck(cause) if reports.can_skip_keys() => Some(waits(cause).suggesting(
+            "remove the cause, or switch with all that can be copied",
+            request(CONFIRM_MOVE, &role, open.skip_id.unwrap_or(open.id)),
         )),
         Delay::Stuck(cause) | Delay::Unknown { message: cause } => {
-            Some(format!("{cause}; {way_out}"))
+            Some(waits(cause).suggesting(without_keys, abandon))
         }
-        Delay::OwnershipUnclear(cause) => Some(format!(
-            "{cause}; if the keys on both servers are this app's, confirm the move: {annotate} \
-             {CONFIRM_MOVE}={request}; {way_out}"
-        )),
+        Delay::OwnershipUnclear(cause) => Some(
+            waits(cause)
+                .suggesting(
+                    "if the keys on both servers are this app's, confirm the move",
+                    request(CONFIRM_MOVE, &role, open.id),
+                )
+                .suggesting(without_keys, abandon),
+        ),
     }
 }
 
@@ -153,24 +150,24 @@ fn step(
     pods: Vec<&AgentPod>,
     reports: &SwitchoverReports<'_>,
     observed: &ObservedState,
-) -> String {
+) -> Message {
     match &open.stage {
         Stage::Borrowing => {
             if pods.is_empty() {
-                "waits for a pod that has connected to the new server".to_owned()
+                "waits for a pod that has connected to the new server".into()
             } else {
                 waiting_for(pods, observed)
             }
         }
-        Stage::Announced => "waits for an agent".to_owned(),
+        Stage::Announced => "waits for an agent".into(),
         Stage::Permitted(_) => {
             let copied = reports.copied().unwrap_or_default();
             match reports.delay() {
-                Some(Delay::Retrying(cause)) => format!("{copied} keys are copied; {cause}"),
-                _ => format!("{copied} keys are copied so far"),
+                Some(Delay::Retrying(cause)) => message!["{copied} keys are copied; {cause}"],
+                _ => message!["{copied} keys are copied so far"],
             }
         }
-        Stage::Forced(_) => "an agent switches without a copy".to_owned(),
-        Stage::Withdrawing(_) => "agents stop this switchover, unless it has happened".to_owned(),
+        Stage::Forced(_) => "an agent switches without a copy".into(),
+        Stage::Withdrawing(_) => "agents stop this switchover, unless it has happened".into(),
     }
 }

@@ -129,7 +129,7 @@ fn warm() -> agent_status::StartupStatus {
         pod: None,
         start: None,
         deadline: None,
-        message: String::new(),
+        message: "".into(),
     }
 }
 
@@ -519,7 +519,8 @@ fn each_problem_appears_once_in_its_condition() {
     assert_eq!(
         message,
         "schedules.tick: tick at 2026-01-01T00:00:00Z: ServerError: 500; its log: cabloy logs \
-         tick --failed --namespace prod --app mall"
+         tick --failed --namespace prod --app mall\nrun it again: cabloy run tick --tick \
+         2026-01-01T00:00:00Z --namespace prod --app mall"
     );
     assert_eq!(status.problems[0].reason, "StateLost");
     assert_eq!(status.problems[2].task.as_deref(), Some("tick"));
@@ -643,7 +644,7 @@ fn data_that_moves_is_shown_and_leaves_the_resource_ready() {
     assert_eq!(condition(&stuck, "DataMoved"), "False:DataNotMoved");
     assert_eq!(condition(&stuck, "Ready"), "True:Ready");
     let command = "kubectl annotate cabloycluster mall --field-manager=cabloy --overwrite \
-                   cabloy.io/abandon-move=queue/7";
+                   cabloy.io/abandon-move=queue/7 --namespace prod";
     let message = message(&stuck, "Ready");
     assert!(
         message.contains("12 moved, 3 left") && message.ends_with(command),
@@ -1204,13 +1205,13 @@ fn agents_before_the_last_release_cause_one_warning_with_the_way_out() {
         let [problem] = &status.problems[..] else {
             panic!("{:?}", status.problems);
         };
-        format!("{}: {}", problem.reason, problem.message)
+        format!("{}: {}", problem.reason, problem.message.as_str())
     };
     let restart = "kubectl rollout restart deployment/web --namespace prod";
     let manual = json!({ "agent": { "update": "Manual" } });
     for (spec, boot, end) in [
-        (&json!({}), "old", format!("to update it, run {restart}")),
-        (&manual, "old", format!("WithRollout, and run {restart}")),
+        (&json!({}), "old", format!("update it; run: {restart}")),
+        (&manual, "old", format!("WithRollout, and run: {restart}")),
         (&json!({}), "new", "finish, which replaces it".to_owned()),
     ] {
         let text = problems(spec, "0.5.0", boot);

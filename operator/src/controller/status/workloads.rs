@@ -1,6 +1,9 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
 use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::message;
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::{
     problem::{ConditionStatus, ProblemKind},
     resource::{WorkloadKind, WorkloadStatus},
@@ -107,22 +110,22 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
     let (kind, message) = match notice {
         WorkloadNotice::RolloutPending => (
             ProblemKind::RolloutPending,
-            format!(
+            message!(
                 "{reference} runs on an older Redis configuration or older passwords, because \
                  rollout.onRedisChange is Manual: set it to Restart to restart the pods"
             ),
         ),
         WorkloadNotice::AwaitsMigration(_) => (
             ProblemKind::AwaitingMigration,
-            format!("{reference}: {}", notice.migration_message()?),
+            message!["{reference}: ", notice.migration_message()?],
         ),
         WorkloadNotice::ContainerNotGated(_) => (
             ProblemKind::ContainerNotGated,
-            format!("{reference}: {}", notice.migration_message()?),
+            message!["{reference}: ", notice.migration_message()?],
         ),
         WorkloadNotice::ContainerUnclear(container) => (
             ProblemKind::ContainerUnclear,
-            format!(
+            message!(
                 "{reference}: its container {container} has the configuration, but the \
                  manifest does not show that it runs the app: write the app's container in \
                  workloads[].container"
@@ -130,14 +133,14 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
         ),
         WorkloadNotice::PortUnclear => (
             ProblemKind::PortUnclear,
-            format!(
+            message!(
                 "{reference}: the app's container has several ports: write the one of the app \
                  in app.port"
             ),
         ),
         WorkloadNotice::ListEmptied(list) => (
             ProblemKind::RemovedByDeploy,
-            format!(
+            message!(
                 "{reference}: the last deploy removed injected fields, so pods may have \
                  started without them. That happens once if a deploy removes the last item of \
                  {list}, and each time if the manifest has an empty key {list}: remove such a \
@@ -146,20 +149,20 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
         ),
         WorkloadNotice::NotGuaranteed => (
             ProblemKind::NotGuaranteed,
-            format!(
+            message!(
                 "{reference}: its pods are Burstable instead of Guaranteed because of the \
                  agent: write equal requests and limits for cpu and memory in agent.resources"
             ),
         ),
         WorkloadNotice::PodsNotChecked(message) => (
             ProblemKind::PodsNotChecked,
-            format!(
+            message!(
                 "{reference}: a dry run could not show that its new pods are admitted: {message}"
             ),
         ),
         WorkloadNotice::EnvFrom => (
             ProblemKind::AppliedOverEnvFrom,
-            format!(
+            message!(
                 "{reference}: envFrom may set NODE_OPTIONS too, and is overridden: move its \
                  flags to workloads[].nodeOptions"
             ),
@@ -175,18 +178,19 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
                  or more in its manifest, or a shorter app.drain.pause here",
                 grace / 2,
                 2 * asked
-            ),
+            )
+            .into(),
         ),
         WorkloadNotice::UpdateAvailable {
             current: present,
             available,
         } => (
             ProblemKind::UpdateAvailable,
-            format!(
-                "{reference} has {present}, and {available} is available: kubectl rollout \
-                 restart {}/{} brings it, unless agent.update is Manual",
-                reference.kind.as_str().to_lowercase(),
-                reference.name
+            message!["{reference} has {present}, and {available} is available"].suggesting(
+                "a restart brings it, unless agent.update is Manual",
+                Remedy::Restart {
+                    workloads: vec![reference.in_kubectl()],
+                },
             ),
         ),
         WorkloadNotice::SecretsChanged
@@ -207,15 +211,14 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
     if has_no_pods || live.is_rolled_out(reference.kind) {
         return None;
     }
-    let obstacle =
-        obstacle(reference, live).map_or_else(String::new, |obstacle| format!("; {obstacle}"));
+    let obstacle = obstacle(reference, live).map_or_default(|obstacle| message!["; ", obstacle]);
     // Until the controller has seen the newest template, a failure is that of an earlier rollout.
     if live.is_observed()
         && let Some(failure) = live.rollout_failure()
     {
         return Some(Finding::new(
             ProblemKind::RolloutFailed,
-            format!("{reference}: {failure}{}{obstacle}", refusal_hint(failure)),
+            message!["{reference}: {failure}", refusal_hint(failure), obstacle],
         ));
     }
     // Until then, the counts are those of the earlier template too.
@@ -230,25 +233,26 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
     } else {
         ",".to_owned()
     };
-    let message = format!(
-        "{reference}: {updated} of {wanted} pods run the newest revision{counted} {} are \
-         ready{obstacle}",
-        progress.available
-    );
+    let ready = progress.available;
+    let message = message![
+        "{reference}: {updated} of {wanted} pods run the newest revision{counted} {ready} are ready",
+        obstacle
+    ];
     Some(Finding::new(ProblemKind::RollingOut, message))
 }
 
 /// Puts the fault of the newest pod that has one before the state of a rollout.
-fn with_fault(mut finding: Finding, live: &LiveWorkload, observed: &ObservedState) -> Finding {
+fn with_fault(finding: Finding, live: &LiveWorkload, observed: &ObservedState) -> Finding {
     for pod in observed.pods_of(live) {
         // `AppUnhealthy` quotes the fault of its own pod.
         if let Some(fault) = &pod.fault
             && observed.app_problem(pod).is_none()
         {
-            finding.message = format!("{fault}; {}", finding.message);
-            finding.pod = Some(pod.name.clone());
-            finding.command.clone_from(&pod.fault_command);
-            break;
+            return Finding::of_pod(
+                finding.kind(),
+                &pod.name,
+                message![fault, "; ", finding.message],
+            );
         }
     }
     finding
@@ -272,27 +276,28 @@ pub(super) fn recent_fault(findings: &[Finding], observed: &ObservedState) -> Op
         // The pod of a Job has no revision.
         .filter(|pod| !pod.revision.is_empty())
         .find_map(|pod| {
-            Some(Finding {
-                pod: Some(pod.name.clone()),
-                command: pod.fault_command.clone(),
-                ..Finding::new(ProblemKind::AppUnhealthy, pod.fault.as_ref()?)
-            })
+            Some(Finding::of_pod(
+                ProblemKind::AppUnhealthy,
+                &pod.name,
+                pod.fault.as_ref()?,
+            ))
         })
 }
 
 /// Returns why a rollout may never end by itself, and what to do.
-fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
+fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Message> {
     if !live.is_rolling(reference.kind) {
         return None;
     }
     if reference.kind == WorkloadKind::Deployment && live.0["spec"]["paused"] == true {
-        return Some(format!(
-            "it is paused: kubectl rollout resume deployment/{}",
-            reference.name
-        ));
+        let workload = reference.in_kubectl();
+        return Some(
+            Message::from("it is paused")
+                .suggesting("resume it", Remedy::ResumeRollout { workload }),
+        );
     }
     if live.0["spec"]["updateStrategy"]["type"] == "OnDelete" {
-        return Some("its updateStrategy is OnDelete: delete the old pods".to_owned());
+        return Some("its updateStrategy is OnDelete: delete the old pods".into());
     }
     let progress = live.progress(reference.kind);
     let is_stuck = progress.updated == 0 && progress.available == 0;
@@ -304,6 +309,7 @@ fn obstacle(reference: &WorkloadRef, live: &LiveWorkload) -> Option<String> {
                 .as_i64()
                 .unwrap_or_default()
         )
+        .into()
     })
 }
 
@@ -371,7 +377,10 @@ mod tests {
         let message_of = |kind, live: Value| {
             let name = "web".to_owned();
             let finding = rollout(&WorkloadRef { kind, name }, &LiveWorkload(live));
-            finding.unwrap().message
+            finding
+                .unwrap()
+                .message
+                .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"))
         };
         let set = WorkloadKind::StatefulSet;
         let unready = json!({ "status": { "replicas": 1 } });
@@ -382,7 +391,10 @@ mod tests {
         ready["spec"]["updateStrategy"]["type"] = "OnDelete".into();
         assert!(message_of(set, ready).ends_with("OnDelete: delete the old pods"));
         let paused = json!({ "spec": { "paused": true }, "status": { "replicas": 1 } });
-        assert!(message_of(WorkloadKind::Deployment, paused).ends_with("resume deployment/web"));
+        assert!(
+            message_of(WorkloadKind::Deployment, paused)
+                .ends_with("resume deployment/web --namespace prod")
+        );
     }
 
     #[test]

@@ -62,6 +62,7 @@ fn urgent_fields(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         status.schedules.len(),
         &status.accepted_requests,
         &status.requests,
+        &status.agent_token,
     )
 }
 

@@ -132,7 +132,8 @@ mod tests {
     fn cause(metadata: &Value, status: &Value) -> Option<String> {
         let end = termination_of(&stored(metadata, status), &[], NOW.parse().unwrap())?;
         assert_eq!(end.at.to_string(), END);
-        Some(end.message)
+        let place = cabloy_crds::remedy::Place::of_app("prod", "shop");
+        Some(end.message.written_for(&place).to_string())
     }
 
     #[test]
@@ -147,7 +148,7 @@ mod tests {
         assert_eq!(ended("app", "lastState", "OOMKilled").unwrap(), killed);
         assert_eq!(
             ended("app", "lastState", "Error").unwrap(),
-            format!("the app was killed by signal 9 (exit code 137) [{MORE}]")
+            format!("the app was killed by signal 9 (exit code 137); {MORE}")
         );
         assert!(
             ended("app", "state", "Unknown")
@@ -175,7 +176,11 @@ mod tests {
         let at =
             |time: &str| cabloy_plan::AgentPod::recently_evicted(&evicted, time.parse().unwrap());
         assert_eq!(
-            at(NOW).unwrap().fault.unwrap(),
+            at(NOW)
+                .unwrap()
+                .fault
+                .unwrap()
+                .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop")),
             format!("pod web-0: the pod was Evicted: The disk is full; {MORE}")
         );
         assert_eq!(at("2026-01-01T01:00:00Z"), None);

@@ -130,7 +130,7 @@ async fn an_undo_to_an_outdated_agent_causes_one_problem_and_no_new_revision() {
     assert_eq!(agent(&current), agent(&stored["workload"]));
 
     let message = text(&problems[0]["message"]);
-    let (_, command) = message.split_once("run kubectl ").expect(&message);
+    let (_, command) = message.split_once("run: kubectl ").expect(&message);
     let arguments: Vec<_> = command.split(' ').collect();
     let _ = stage.cluster.kubectl(&arguments).await.success();
     roll_out(&stage, "1.0.0").await;

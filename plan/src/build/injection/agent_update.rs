@@ -4,6 +4,8 @@
 //! with `agent.update: WithRollout`, the update waits until the user restarts the workload, or until it is down
 //! for another reason than a rollback.
 
+use cabloy_crds::message::Suggestion;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::{CabloyClusterSpec, resource::AgentUpdate};
 
 use super::pod_template::Target;
@@ -56,24 +58,17 @@ fn is_rolled_back(live: &LiveWorkload, observed: &ObservedState) -> bool {
     last_created.is_some_and(|last| Some(last) != current || last.boot.as_deref() != live.boot())
 }
 
-/// Returns what a person does to give these workloads the operator's agent. It ends with the command.
+/// Returns what a person does to give these workloads the operator's agent.
 #[must_use]
-pub fn agent_update_advice(
-    spec: &CabloyClusterSpec,
-    namespace: &str,
-    workloads: &[WorkloadRef],
-) -> String {
+pub fn agent_update_advice(spec: &CabloyClusterSpec, workloads: &[WorkloadRef]) -> Suggestion {
     let update = spec.agent.as_ref().and_then(|agent| agent.update);
     let first = match update {
         Some(AgentUpdate::Manual) => "set agent.update to WithRollout, and run",
         Some(AgentUpdate::WithRollout) | None => "run",
     };
-    let names: Vec<_> = workloads
-        .iter()
-        .map(|WorkloadRef { kind, name }| format!("{}/{name}", kind.as_str().to_lowercase()))
-        .collect();
-    format!(
-        "{first} kubectl rollout restart {} --namespace {namespace}",
-        names.join(" ")
-    )
+    let workloads = workloads.iter().map(WorkloadRef::in_kubectl).collect();
+    Suggestion {
+        purpose: first.to_owned(),
+        remedy: Remedy::Restart { workloads },
+    }
 }

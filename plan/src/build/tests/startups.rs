@@ -130,7 +130,7 @@ fn a_task_that_a_pod_has_left_to_another_workload_is_no_success_of_its_own() {
             is_blocked: false,
             until: None,
             reason: None,
-            message: String::new(),
+            message: "".into(),
         };
         let mut status = AgentStatus {
             startups: vec![done("migrate", "r1"), done("warm", "")],

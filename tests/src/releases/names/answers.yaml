@@ -107,7 +107,7 @@
   startups: *startups
   awaits: [{pod: a, uid: a, since: *past}]
   countedQueues: 1
-  redisServers: [{server: a}]
+  redisServers: [{server: a, edits: [{reason: RoleUnreachable, advice: text, edit: "redis: {}"}]}]
   guard: {rolling: true, queues: 1, schedules: 1, putBack: 1, last: [*putBack]}
   moves: [{id: 1, role: queue, done: false, moved: 1, left: 1, error: text, details: {secondsLeft: 1, awaited: a, warning: text}}]
 /api/v1/namespaces/shop/pods/a:7070/proxy/queues:

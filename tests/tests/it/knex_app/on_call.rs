@@ -283,11 +283,12 @@ async fn a_job_that_keeps_ending_the_pods_is_the_first_problem_and_its_command_e
     let mei = admin(stage);
     let status = until("the problem", POD, async || {
         let (_, status) = mei.cabloy(&["status"]).await;
-        let first = status
-            .lines()
-            .find(|line| line.contains("JobStalling") || line.contains("CrashLoop"));
-        let is_first =
-            first.is_some_and(|line| line.contains("cabloy cancel images 1 --namespace"));
+        let mut lines = status.lines();
+        let first = lines.find(|line| line.contains("JobStalling") || line.contains("CrashLoop"));
+        let is_first = first.is_some_and(|line| line.contains("JobStalling"))
+            && lines
+                .next()
+                .is_some_and(|line| line.contains("cabloy cancel images 1 --namespace"));
         is_first.then(|| status.clone()).ok_or(status)
     })
     .await;

@@ -7,8 +7,10 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
+use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{LongJob, QueueCounts, QueueLimit, StallingJob};
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::texts::EN;
 use jiff::{SignedDuration, Timestamp};
 
@@ -98,11 +100,10 @@ impl Queue {
     }
 }
 
-/// Returns a warning for each queue whose jobs keep failing for a tenant. `app_options` end its command.
+/// Returns a warning for each queue whose jobs keep failing for a tenant.
 pub(in crate::native::queues) fn failing_warnings<'a>(
     queues: impl Iterator<Item = &'a Queue>,
     framework: Framework,
-    app_options: &str,
     now: Timestamp,
 ) -> Vec<Problem> {
     let mut problems = BTreeMap::new();
@@ -111,16 +112,18 @@ pub(in crate::native::queues) fn failing_warnings<'a>(
         let failure = queue.counted.counts.last_failure.as_ref();
         let error = failure.map_or_default(|failure| EN.job_error(failure));
         // Jobs that wait for their next attempt are not among the failed ones.
-        let option = if queue.counted.counts.failed_last_hour > 0 {
-            " --failed"
+        let list = if queue.counted.counts.failed_last_hour > 0 {
+            Remedy::FailedJobs {
+                queue: name.clone(),
+            }
         } else {
-            ""
+            Remedy::Jobs {
+                queue: name.clone(),
+            }
         };
-        let message = format!(
-            "no job has succeeded for 5 minutes; see cabloy queues {}{option}{app_options}: \
-             {error}",
-            cabloy_crds::shell::quoted(&name)
-        );
+        let message = Message::from("no job has succeeded for 5 minutes")
+            .quoting(&error)
+            .suggesting("list them", list);
         problems.insert(
             name.clone(),
             Problem {
@@ -163,7 +166,8 @@ pub(in crate::native::queues) fn stuck_warning(
     };
     Some(Problem {
         reason: ProblemKind::QueueStuck,
-        message: format!("jobs{whose} wait, and no worker has taken one for 5 minutes: {fix}"),
+        message: format!("jobs{whose} wait, and no worker has taken one for 5 minutes: {fix}")
+            .into(),
         path: Some(format!("queues.{}", queue.name)),
     })
 }
@@ -285,7 +289,7 @@ mod tests {
             queue.counted.counts.failing = is_failing;
             queue.conditions = queue.next_conditions(false, now);
             assert_eq!(
-                failing_warnings([&queue].into_iter(), Framework::Cabloy4, "", now).len(),
+                failing_warnings([&queue].into_iter(), Framework::Cabloy4, now).len(),
                 problems,
                 "{second}"
             );

@@ -133,7 +133,7 @@ fn results(observed: &Observed, jobs: &[(&str, i64, JobOutcome)], now: i64) -> V
         .results
         .iter()
         .map(|run| {
-            format!("{:?} {}", run.verdict, run.message)
+            format!("{:?} {}", run.verdict, run.message.as_str())
                 .trim()
                 .to_owned()
         })

@@ -89,7 +89,7 @@ mod tests {
                 name: "ops".to_owned(),
                 kind,
                 schedules: Vec::new(),
-                details: None,
+                details: false,
             };
             let mut delivery = Delivery::new(&receiver);
             delivery.state.record_failure(String::new(), 1, minute(0));

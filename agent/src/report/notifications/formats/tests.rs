@@ -1,10 +1,11 @@
 use std::assert_matches;
 
 use cabloy_crds::enums::Language;
+use cabloy_crds::remedy::Remedy;
 use cabloy_crds::schedule_state::Health;
 
 use super::*;
-use cabloy_engine::alerts::{Kind, Remedy, State};
+use cabloy_engine::alerts::{Kind, State};
 
 fn style(kind: ReceiverType, language: Language) -> Style<'static> {
     Style {
@@ -27,8 +28,11 @@ fn failure(message: &str) -> Item {
         tick: Some("2026-12-16T19:00:00Z".parse().unwrap()),
         attempts: Some(3),
         reason: "ServerError".to_owned(),
-        message: message.to_owned(),
-        command: Some(Remedy::Run("2026-12-16T19:00:00Z".parse().ok())),
+        message: message.into(),
+        command: Some(Remedy::RunTick {
+            task: "nightly-report".into(),
+            tick: "2026-12-16T19:00:00Z".parse().unwrap(),
+        }),
         zone: "Asia/Shanghai".to_owned(),
         ..Item::default()
     }

@@ -67,7 +67,7 @@ impl Server {
         }
         problems
             .iter()
-            .map(|problem| format!("{} {}", problem.reason, problem.message))
+            .map(|problem| format!("{} {}", problem.reason, problem.message.as_str()))
             .collect::<Vec<_>>()
             .join("\n")
     }
@@ -330,18 +330,18 @@ fn a_generic_app_is_told_what_follows_the_role_that_fills_its_server() {
     assert_eq!(
         advice("default"),
         "RedisFull the memory is nearly full, and role default uses the most: raise maxmemory, or \
-         delete failed jobs with cabloy remove, or give role default its own server. First let \
+         remove failed jobs, or give role default its own server. First let \
          the app read that role's ConfigMap. Only its jobs move there, after \
          the rollout. Write redis: {roles: {default: {host: NEW-SERVER}}}"
     );
     let end = format!("Without keyPrefix or move: Copy, it starts empty there. {MOVE_CACHE}");
     assert_warning(&advice("cache"), "RedisFull", &end);
-    assert!(!advice("cache").contains("cabloy remove"));
+    assert!(!advice("cache").contains("remove failed jobs"));
 }
 
 #[test]
 fn a_full_server_of_the_queues_names_the_removal_of_jobs_only_if_some_have_failed() {
-    for (failed, end) in [(0, "raise maxmemory"), (400, "with cabloy remove")] {
+    for (failed, end) in [(0, "raise maxmemory"), (400, "remove failed jobs")] {
         let mut server = Server::new(&json!({"memoryBytes": 90, "roles": ["queue"]}));
         server.app = app("cabloy4", &json!({"failed": failed}), &Value::Null);
         assert_warning(&server.warnings(), "RedisFull", end);

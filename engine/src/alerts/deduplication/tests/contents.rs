@@ -5,7 +5,7 @@ use cabloy_crds::failed_ticks::FailedTickRange;
 use cabloy_redlock::record::{Data, Record};
 
 use super::*;
-use crate::alerts::subjects::{Remedy, State, of_startups};
+use crate::alerts::subjects::{State, of_startups};
 use crate::runs::ClaimData;
 use crate::silent_runs::HeartbeatMonitor;
 use crate::startup::{RuntimeEnvironment, StartupPlan, TaskStep};
@@ -21,7 +21,13 @@ fn a_failure_names_its_attempts_and_the_message_of_the_app() {
     );
     let item = world.items(11).remove(0);
     assert_eq!((item.attempts, &*item.message), (Some(3), "no database"));
-    assert_eq!(item.command, Some(Remedy::Run(Some(at(10)))));
+    assert_eq!(
+        item.command,
+        Some(Remedy::RunTick {
+            task: "s0".into(),
+            tick: at(10)
+        })
+    );
 }
 
 #[test]
@@ -38,7 +44,13 @@ fn missed_ticks_are_counted_and_the_last_one_can_be_repeated() {
     let item = world.items(11).remove(0);
     assert_eq!(
         (item.ticks, item.command),
-        (Some(2), Some(Remedy::Run(Some(at(10)))))
+        (
+            Some(2),
+            Some(Remedy::RunTick {
+                task: "s0".into(),
+                tick: at(10)
+            })
+        )
     );
 }
 
@@ -99,7 +111,12 @@ fn a_migration_whose_agent_is_silent_shows_in_a_message_and_in_the_status() {
     let item = world.items(45).remove(0);
     assert_eq!(
         (&*item.reason, item.command),
-        ("StartupSilent", Some(Remedy::Free))
+        (
+            "StartupSilent",
+            Some(Remedy::ForceDeletePod {
+                pod: "web-1".into()
+            })
+        )
     );
 }
 
@@ -123,7 +140,7 @@ fn a_failure_has_the_description_and_zone_of_its_schedule_and_advises_to_repeat_
     );
     assert_eq!(
         (item.failed_ticks.count(), item.command),
-        (1, Some(Remedy::Repair))
+        (1, Some(Remedy::RunFailed { task: "s0".into() }))
     );
 }
 
@@ -137,7 +154,10 @@ fn ok_after_a_manual_run_lists_the_failed_tick_and_advises_no_command() {
         ticks: 1,
         ..FailedTickRange::default()
     });
-    assert_eq!(world.items(11)[0].command, Some(Remedy::Repair));
+    assert_eq!(
+        world.items(11)[0].command,
+        Some(Remedy::RunFailed { task: "s0".into() })
+    );
 
     world.finish(0, 20, "Done", &json!({"trigger": "by-hand"}));
     world.reports[0].failed_ticks.ranges[0].superseded = true;
@@ -173,7 +193,7 @@ fn a_missing_route_raises_an_alert_only_if_all_workloads_lack_it() {
     };
     assert_eq!(answer_404("worker", 1), []);
     let message = answer_404("web", 2).remove(0).message;
-    assert!(message.contains("asked: web, worker"), "{message}");
+    assert!(message.contains("asked: web, worker"), "{message:?}");
 }
 
 #[test]
@@ -244,5 +264,5 @@ fn a_failed_migration_is_reported_although_its_claim_cannot_be_read() {
         ("DeadlineExceeded", Some(3))
     );
     let command = "cabloy run startup/migrate --namespace prod --app shop";
-    assert_eq!(item.command_line("prod", "shop").unwrap(), command);
+    assert_eq!(command_of(&item).unwrap(), command);
 }

@@ -4,7 +4,6 @@ use cabloy_crds::agent_status::NativeTimetable;
 use cabloy_crds::failed_ticks::FailedTickRange;
 
 use super::*;
-use crate::alerts::Remedy;
 
 impl World {
     /// Lists a tick of the first schedule as failed.
@@ -47,7 +46,7 @@ fn a_listed_tick_is_reported_once_although_its_result_is_gone() {
         assert_eq!(item.state, State::Of(Health::Failed));
         assert_eq!(item.tick, superseded.then_some(at(10)));
         let command = "cabloy run s0 --failed --namespace prod --app shop";
-        assert_eq!(item.command_line("prod", "shop").unwrap(), command);
+        assert_eq!(command_of(&item).unwrap(), command);
         assert_eq!(world.items(30), []);
     }
 }
@@ -127,24 +126,26 @@ fn only_a_first_failure_that_the_end_of_an_app_may_explain_waits_for_its_cause()
 fn a_failure_without_an_attempt_advises_a_run_for_the_present() {
     let mut world = World::new(1);
     world.finish(0, 1, "Unknown", &json!({"attempts": 0}));
-    assert_eq!(world.items(5)[0].command, Some(Remedy::Run(None)));
+    assert_eq!(
+        world.items(5)[0].command,
+        Some(Remedy::Run { task: "s0".into() })
+    );
 }
 
 #[test]
 fn a_line_names_the_log_only_of_a_finished_run_that_the_app_has_got() {
-    let logs = Some("cabloy logs s0 --failed --namespace prod --app shop");
-    for (health, command, expected) in [
-        (Health::Failed, Remedy::Repair, logs),
-        (Health::Unknown, Remedy::Free, None),
-        (Health::Missed, Remedy::Repair, None),
+    for (health, reason, has_log) in [
+        (Health::Failed, "ServerError", true),
+        (Health::Unknown, "RunSilent", false),
+        (Health::Unknown, "StartupSilent", false),
+        (Health::Missed, "", false),
     ] {
         let item = Item {
-            name: "s0".to_owned(),
             state: State::Of(health),
-            command: Some(command),
+            reason: reason.to_owned(),
             ..Item::default()
         };
-        assert_eq!(item.log_command("prod", "shop").as_deref(), expected);
+        assert_eq!(item.is_failed_run(), has_log, "{reason}");
     }
 }
 

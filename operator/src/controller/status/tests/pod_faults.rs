@@ -1,3 +1,5 @@
+use cabloy_crds::message::Message;
+use cabloy_crds::remedy::Remedy;
 use cabloy_plan::ObservedRevision;
 
 use super::*;
@@ -16,8 +18,12 @@ fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agen
             problems,
             ..agent("web-1")
         }]);
-        observed.pods[0].fault = Some(fault.into());
-        observed.pods[0].fault_command = Some("kubectl logs".into());
+        observed.pods[0].fault = Some(Message::from(fault).suggesting(
+            "more",
+            Remedy::DescribePod {
+                pod: "web-1".into(),
+            },
+        ));
         observed.revisions = vec![ObservedRevision {
             owner: "w".into(),
             ..ObservedRevision::default()
@@ -29,7 +35,12 @@ fn the_fault_of_a_pod_comes_first_and_once_with_or_without_a_problem_of_its_agen
         let status = status_of(&json!({}), &observed, &rolling);
 
         assert_eq!(status.problems[0].reason, reason);
-        assert_eq!(status.problems[0].command.as_deref(), Some("kubectl logs"));
+        let command = status.problems[0].command.as_deref().unwrap();
+        assert!(
+            command.starts_with("kubectl describe pod web-1 --namespace "),
+            "{command}"
+        );
+        assert!(status.problems[0].message.ends_with(command));
         assert!(status.problems[0].message.starts_with(fault));
         let ready = message(&status, "Ready");
         assert_eq!(ready.rfind(fault), Some(0), "{ready}");
@@ -53,7 +64,7 @@ fn a_rollout_has_one_warning_event_when_its_pod_turns_out_to_be_broken() {
         (Some("ErrImagePull"), Some(true)),
         (Some("ImagePullBackOff"), None),
     ] {
-        observed.pods[0].fault = fault.map(str::to_owned);
+        observed.pods[0].fault = fault.map(Message::from);
         let (status, changes) = compute_from(&json!({}), &observed, &rolling, before.as_ref());
         let event = changes.iter().find(|change| change.type_ == "RolledOut");
         assert_eq!(event.map(|event| event.is_warning), is_warning, "{fault:?}");

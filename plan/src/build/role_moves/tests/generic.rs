@@ -64,7 +64,7 @@ impl World {
                     Some(Found::Silence) => {
                         test.error = Some(Problem {
                             reason: ProblemKind::Timeout,
-                            message: "no answer".to_owned(),
+                            message: "no answer".into(),
                             path: None,
                         });
                     }

@@ -21,7 +21,7 @@ impl World {
     fn answer(&mut self, partial: bool, error: Option<&str>) {
         let error = error.map(|text| Problem {
             reason: ProblemKind::Unreachable,
-            message: text.to_owned(),
+            message: text.into(),
             path: None,
         });
         let tests = self.file().unverified.iter().map(|entry| {

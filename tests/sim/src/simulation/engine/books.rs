@@ -243,7 +243,7 @@ impl Simulation {
         let receiver = Receiver {
             name: String::new(),
             kind: ReceiverType::Slack,
-            details: None,
+            details: false,
             mentions: Vec::new(),
             schedules: Vec::new(),
         };

@@ -392,7 +392,11 @@ impl Simulation {
         if result.reason != NOT_IN_THIS_VERSION {
             return Ok(());
         }
-        let what = format!("{schedule} at {} fails: {}", result.tick, result.message);
+        let what = format!(
+            "{schedule} at {} fails: {}",
+            result.tick,
+            result.message.as_str()
+        );
         broken(Invariant::RouteFound, what)
     }
 }

@@ -175,7 +175,8 @@ impl Simulation {
                 self.log_event(|| {
                     format!(
                         "a{pod} refuses {id} #{}: {}",
-                        attempt.number, outcome.message
+                        attempt.number,
+                        outcome.message.as_str()
                     )
                 });
                 self.record(

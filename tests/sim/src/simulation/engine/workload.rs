@@ -90,6 +90,7 @@ impl Workload {
             }
         }
         let file = AgentFile {
+            agent_token: None,
             installation: None,
             resource: None,
             unverified: Vec::new(),

@@ -1,0 +1,242 @@
+//! Leaves the app's texts out of an agent's answers, for a client without the [token](crate::agent_token).
+//!
+//! These are its errors, stacks and answers, and the ids and names of its jobs and keys. Any of them may quote a
+//! customer. Counts, states, times, and the names of schedules, queues and tenants stay.
+
+use super::activity::Activity;
+use super::agent_status::{AgentStatus, MasterStatus, ScheduleStatus};
+use super::history::{History, Row};
+use super::job_report::Jobs;
+use super::queue_report::{FailedJobs, JobDetails, JobFailure, QueueCounts, QueueReport};
+use crate::foreign_text::ForeignText;
+use crate::model::agent_token::LEFT_OUT;
+use crate::model::message::Message;
+use crate::model::role_move::RoleMoveProgress;
+use crate::model::switchover::SwitchoverProgress;
+
+/// Answer that may have texts of the app.
+pub trait Redact {
+    /// Replaces each of them by [`LEFT_OUT`].
+    fn redact(&mut self);
+}
+
+impl Redact for Message {
+    fn redact(&mut self) {
+        *self = self.redacted(LEFT_OUT);
+    }
+}
+
+impl Redact for String {
+    fn redact(&mut self) {
+        LEFT_OUT.clone_into(self);
+    }
+}
+
+impl<const MAX: usize> Redact for ForeignText<MAX> {
+    fn redact(&mut self) {
+        *self = LEFT_OUT.into();
+    }
+}
+
+impl<T: Redact> Redact for Option<T> {
+    fn redact(&mut self) {
+        self.iter_mut().for_each(T::redact);
+    }
+}
+
+impl<T: Redact> Redact for Vec<T> {
+    fn redact(&mut self) {
+        self.iter_mut().for_each(T::redact);
+    }
+}
+
+impl Redact for AgentStatus {
+    fn redact(&mut self) {
+        // Without `..`, so that the author of a new field decides whether it is private.
+        let Self {
+            app,
+            problems,
+            election,
+            schedules,
+            native_schedules,
+            removed_runs,
+            startups,
+            queues_with_failures,
+            stalling_jobs,
+            job_receipts,
+            moves,
+            switchovers,
+            connection_tests,
+            version: _,
+            cluster: _,
+            pod: _,
+            ready: _,
+            ready_since: _,
+            draining: _,
+            revision: _,
+            config: _,
+            signing: _,
+            receivers: _,
+            migrating_since: _,
+            boot: _,
+            redis_clients: _,
+            awaits: _,
+            counted_queues: _,
+            redis_servers: _,
+            guard: _,
+        } = self;
+
+        app.message.redact();
+        let tests = connection_tests
+            .values_mut()
+            .flat_map(|test| &mut test.error);
+        for problem in problems.iter_mut().chain(tests) {
+            problem.message.redact();
+        }
+        if let Some(election) = election {
+            election.masters.redact();
+        }
+        schedules.redact();
+        native_schedules.redact();
+        for run in removed_runs {
+            run.result.message.redact();
+        }
+        for task in startups {
+            task.message.redact();
+        }
+        queues_with_failures.redact();
+        for job in stalling_jobs.values_mut() {
+            job.id.redact();
+        }
+        // A receipt repeats its request, with the id or the error that has selected the jobs.
+        job_receipts.clear();
+        moves.redact();
+        switchovers.redact();
+    }
+}
+
+impl Redact for MasterStatus {
+    fn redact(&mut self) {
+        if let Some(problem) = &mut self.problem {
+            problem.message.redact();
+        }
+    }
+}
+
+impl Redact for ScheduleStatus {
+    fn redact(&mut self) {
+        self.retry.redact();
+        if let Some(delayed) = &mut self.delayed {
+            delayed.cause.redact();
+        }
+        for run in &mut self.results {
+            run.message.redact();
+        }
+    }
+}
+
+/// Its texts name keys and jobs.
+impl Redact for RoleMoveProgress {
+    fn redact(&mut self) {
+        self.error.redact();
+        if let Some(details) = &mut self.details {
+            details.awaited.redact();
+            details.warning.redact();
+        }
+    }
+}
+
+/// Its texts name keys.
+impl Redact for SwitchoverProgress {
+    fn redact(&mut self) {
+        self.obstacle.redact();
+        if let Some(delay) = &mut self.delay {
+            delay.message_mut().redact();
+        }
+        if let Some(commit) = &mut self.commit {
+            commit.kept.redact();
+            commit.incomplete.redact();
+        }
+    }
+}
+
+impl Redact for Row {
+    fn redact(&mut self) {
+        self.message.redact();
+        self.output.redact();
+    }
+}
+
+impl Redact for History {
+    fn redact(&mut self) {
+        self.rows.redact();
+    }
+}
+
+impl Redact for Activity {
+    fn redact(&mut self) {
+        for named in &mut self.rows {
+            named.row.redact();
+        }
+    }
+}
+
+impl Redact for QueueReport {
+    fn redact(&mut self) {
+        self.queues.redact();
+    }
+}
+
+impl Redact for QueueCounts {
+    fn redact(&mut self) {
+        self.last_failure.redact();
+        if let Some(job) = &mut self.stalling {
+            job.id.redact();
+        }
+        if let Some(job) = &mut self.long_job {
+            job.id.redact();
+        }
+    }
+}
+
+impl Redact for JobFailure {
+    fn redact(&mut self) {
+        self.message.redact();
+    }
+}
+
+impl Redact for JobDetails {
+    fn redact(&mut self) {
+        let Self {
+            name,
+            stack,
+            attempts: _,
+            added_at: _,
+            started_at: _,
+        } = self;
+        name.redact();
+        stack.redact();
+    }
+}
+
+impl Redact for FailedJobs {
+    fn redact(&mut self) {
+        // A cause is identified by its error.
+        self.causes = None;
+        for job in &mut self.jobs {
+            job.id.redact();
+            job.failure.redact();
+            job.details.redact();
+        }
+    }
+}
+
+impl Redact for Jobs {
+    fn redact(&mut self) {
+        for job in &mut self.jobs {
+            job.id.redact();
+            job.failure.redact();
+            job.details.redact();
+        }
+    }
+}
