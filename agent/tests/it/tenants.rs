@@ -146,7 +146,7 @@ async fn the_first_poll_of_the_guard_takes_fewer_round_trips_than_the_app_has_te
         file["queues"] = json!(null);
         file["guard"] = json!({
             "role": "queue", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
-            "startups": {"role": "queue", "keys": "worker_shop:0!a-startup.cacheRedis.startupDebounce!startupDebounce:*"},
+            "startups": {"role": "queue", "keys": "worker_shop:startupDebounce:*"},
             "history": {"completed": 10, "failed": 10},
         });
     });

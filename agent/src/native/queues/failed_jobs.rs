@@ -3,7 +3,7 @@
 //! A queue may have very many failed jobs. Without a pattern, the cost does not depend on their number: a page and a
 //! sample are read by rank. A pattern needs the error of each job.
 //!
-//! A request covers the jobs up to the newest listed one. So a list first fixes that time, and then counts no later job.
+//! A request covers the jobs up to the newest listed one. So a list first fixes that time, and counts no later job.
 
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
