@@ -22,7 +22,6 @@ spec:
             - {name: SERVER_SERVE_HOST, value: "localhost:8080"}
             - {name: SERVER_KEYS, valueFrom: {secretKeyRef: {name: shop, key: keys}}}
             # The default is SQLite, which pods cannot share. PostgreSQL is pg, with DATABASE_CLIENT_PG_*.
-            # Write database.base.compileSqlOnError: false in config.prod.ts, or errors quote the values of statements.
             - {name: DATABASE_DEFAULT_CLIENT, value: mysql}
             - {name: DATABASE_CLIENT_MYSQL_HOST, value: mysql}
             - {name: DATABASE_CLIENT_MYSQL_DATABASE, value: shop}

@@ -499,7 +499,8 @@ problems! {
         ///
         /// Name a server that accepts writes.
         ReadOnlyMaster: Error, Redis, Agent, RedisDown, None, [Blocks];
-        /// A lock server is out of memory. It refuses the app's writes, but agents still elect a leader and start runs.
+        /// A lock server is out of memory. It refuses the app's writes, but agents still elect a leader, which starts
+        /// runs in its own pod. Versions of Redis since May 2026 also refuse `SUBSCRIBE`, so runs in other pods may wait.
         ///
         /// Raise `maxmemory`, or free some memory, such as that of failed jobs with `cabloy remove`. That command needs
         /// a pod whose app still runs, and an app of Vona does not start on a full server.

@@ -2,7 +2,7 @@
 
 use cabloy_crds::agent_status::StartupState;
 use cabloy_crds::agent_token::LEFT_OUT;
-use cabloy_testkit::{http, wait};
+use cabloy_testkit::{http, require, skip, wait};
 use serde_json::json;
 
 use super::OnCall;
@@ -100,6 +100,7 @@ fn add_jobs(on_call: &OnCall) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_error_of_a_run_a_startup_a_job_or_a_command_stays_private() {
+    require!(skip::linux());
     let on_call = OnCall::new().await;
     let stage = &on_call.stage;
     stage.answer("/import", Answer::Text(500, OF_RUN.to_owned()));
