@@ -21,6 +21,12 @@ use crate::ticks::{assert_each_second_once, more_ticks, ticking};
 const BUILD: &str = "2. Build and push the images";
 const UPDATE_AGENTS: &str = "4. Update the agents";
 
+/// Body with which the app refuses a call.
+const ERROR: &str = r#"{"code":0}"#;
+
+/// The operator writes a failure that only repeats at most this late.
+const STATUS_AGE: jiff::SignedDuration = jiff::SignedDuration::from_secs(15);
+
 /// Installs the old chart, with a value that an upgrade must keep, and one that it must reset.
 async fn install_with_helm(user: &User<'_>, release: &Release) {
     user.shell(&format!(
@@ -87,6 +93,36 @@ async fn runs_with(stage: &Testbed, version: &str) {
     })
     .await;
     more_ticks(stage, "/tick", 3).await;
+    shows_the_failure(stage).await;
+}
+
+/// Waits until the status quotes the app's error for a recent tick. No pair of versions may lose that text.
+async fn shows_the_failure(stage: &Testbed) {
+    let since = jiff::Timestamp::now();
+    until("the error in the status", POD, async || {
+        let schedules = stage.shop().await.status.unwrap_or_default().schedules;
+        let failing = schedules.iter().find(|schedule| schedule.name == "refuse");
+        let problem = failing.and_then(|schedule| schedule.problem.as_ref());
+        let is_shown = problem.is_some_and(|problem| {
+            let tick = problem
+                .tick
+                .as_ref()
+                .and_then(|tick| tick.parse::<jiff::Timestamp>().ok());
+            problem.message.contains(ERROR) && tick > Some(since - STATUS_AGE)
+        });
+        is_shown.then_some(()).ok_or(format!("{schedules:?}"))
+    })
+    .await;
+}
+
+/// Returns whether the port of an agent shows that error without the token.
+async fn is_error_public(stage: &Testbed) -> bool {
+    let agents = stage.agents().await;
+    agents
+        .iter()
+        .flat_map(|agent| &agent.schedules)
+        .flat_map(|schedule| &schedule.results)
+        .any(|run| run.message.contains(ERROR))
 }
 
 /// Returns all that a restart of the app would change. The template changes first, before any pod ends.
@@ -133,12 +169,14 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
             stage.condition("Ready", "True", "", OPERATOR).await;
             more_ticks(stage, "/tick", 3).await;
             stage.condition("AgentsHealthy", "True", "", OPERATOR).await;
+            shows_the_failure(stage).await;
             assert_eq!(app_state(stage).await, before);
         };
         let user = User::of(stage, &release).await;
         install_with_helm(&user, &release).await;
         stage.app(2, "1").await;
-        let spec = json!({"schedules": ticking(), "startups": migration("/migrate")});
+        let refuse = json!({"name": "refuse", "every": "2s", "target": {"http": {"path": "/refuse?status=400"}}});
+        let spec = json!({"schedules": [ticking()[0], refuse], "startups": migration("/migrate")});
         stage.apply(&shop_manifest(&spec)).await;
         stage.condition("Ready", "True", "", POD).await;
         runs_with(stage, &release.version).await;
@@ -154,6 +192,7 @@ async fn an_upgrade_a_deploy_and_a_rollback_miss_and_double_no_tick() {
         runs_with(stage, &release.version).await;
         user.follow(VERSION, &[UPDATE_AGENTS]).await;
         runs_with(stage, VERSION).await;
+        assert!(!is_error_public(stage).await);
         stage
             .condition("WorkloadsApplied", "True", "Applied", OPERATOR)
             .await;
