@@ -1,5 +1,5 @@
 // Keeps a page current. It changes only the nodes that differ, so focus, selection and scroll position survive.
-const rest = document.currentScript.dataset.every * 1000;
+let rest = document.currentScript.dataset.every * 1000;
 
 /** Time in which the dashboard answers, even if the cluster hangs. */
 const ANSWER_MS = 10_000;
@@ -97,6 +97,8 @@ async function refresh() {
       throw answer.status;
     }
     updateParts(['main', 'footer'], next);
+    // A page that does not change by itself may have refreshed only to see an outage end.
+    rest = next.querySelector('script').dataset.every * 1000;
     refreshedAt = Date.now();
     document.body.classList.remove('stale');
   } catch {
@@ -106,12 +108,12 @@ async function refresh() {
 
 async function keepCurrent() {
   if (!document.hidden) await refresh();
-  setTimeout(keepCurrent, rest);
+  if (rest) setTimeout(keepCurrent, rest);
 }
 
 // A page also ages without an error: its request hangs, its tab is hidden, or the computer sleeps.
 function markIfOld() {
-  if (Date.now() - refreshedAt > rest + ANSWER_MS) document.body.classList.add('stale');
+  if (rest && Date.now() - refreshedAt > rest + ANSWER_MS) document.body.classList.add('stale');
 }
 
 if (rest) {
@@ -119,7 +121,7 @@ if (rest) {
   setInterval(markIfOld, 1000);
   document.addEventListener('visibilitychange', () => {
     markIfOld();
-    if (!document.hidden) refresh();
+    if (rest && !document.hidden) refresh();
   });
 }
 

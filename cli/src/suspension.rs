@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use cabloy_crds::CabloyCluster;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::{Evaluation, Health};
 use cabloy_crds::suspension::covers;
@@ -16,7 +15,7 @@ use crate::cluster::{Cluster, ClusterArgs};
 use crate::exit_code::Failure;
 use crate::leader_wait::{MAX_WAIT, wait_before_poll, warn_if_operator_is_down};
 use crate::terminal;
-use crate::user_request::{self, Names};
+use crate::user_request::{self, Names, includes, suspended_by_manifest};
 
 /// Time for which the command waits for a new leader, before it assumes that none will take over.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -160,30 +159,6 @@ pub async fn await_leader(
          operator, a leader, and nodes that reach the API server; `{doctor}` checks them"
     )
     .into())
-}
-
-/// Returns whether `names` selects this schedule or shard. The name of a schedule selects all its shards.
-pub fn includes(names: &Names, name: &str) -> bool {
-    match names {
-        Names::All => true,
-        Names::These(names) => names
-            .iter()
-            .any(|given| TaskId::parse(given).includes(name)),
-    }
-}
-
-/// Returns the schedules that the manifest itself suspends.
-pub fn suspended_by_manifest<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
-    resource
-        .spec
-        .schedules
-        .iter()
-        .filter(|schedule| {
-            schedule.suspend == Some(true)
-                && schedule.names().iter().any(|name| includes(names, name))
-        })
-        .map(|schedule| schedule.name.as_str())
-        .collect()
 }
 
 #[cfg(test)]

@@ -28,7 +28,6 @@ use crate::format;
 use crate::lookup::{find, select};
 use crate::model::app::validated;
 use crate::model::schedule::next_ticks;
-use crate::suspension::suspended_by_manifest;
 
 /// Request of a user. Agents run each id once, so a repeated request does no harm.
 #[derive(Clone, Debug)]
@@ -65,6 +64,30 @@ pub fn cancel(schedule: &str, at: Timestamp, person: &str) -> UserRequest {
 pub enum Names {
     All,
     These(Vec<String>),
+}
+
+/// Returns whether `names` selects this schedule or shard. The name of a schedule selects all its shards.
+pub fn includes(names: &Names, name: &str) -> bool {
+    match names {
+        Names::All => true,
+        Names::These(names) => names
+            .iter()
+            .any(|given| TaskId::parse(given).includes(name)),
+    }
+}
+
+/// Returns the schedules that the manifest itself suspends.
+pub fn suspended_by_manifest<'a>(resource: &'a CabloyCluster, names: &Names) -> Vec<&'a str> {
+    resource
+        .spec
+        .schedules
+        .iter()
+        .filter(|schedule| {
+            schedule.suspend == Some(true)
+                && schedule.names().iter().any(|name| includes(names, name))
+        })
+        .map(|schedule| schedule.name.as_str())
+        .collect()
 }
 
 /// New value of an annotation. `None` removes it.

@@ -270,10 +270,12 @@ texts! {
     job_has_not_failed: "This job is not among the failed ones. Its state: {0}.",
         "该作业不在失败的作业中。它的状态：{0}。";
     failures_not_kept: "Jobs have failed in the last hour, and were retried or removed since. With \
-        removeOnFail, the app removes them at once, and the newest Vona does so by default. To keep \
-        them there, add 'a-queue': { worker: { removeOnFail: { count: 1000 } } } to \
+        removeOnFail, the app removes them at once, and the newest Vona does so by default. To \
+        keep them there, add 'a-queue': { worker: { removeOnFail: { count: 1000 } } } to \
         config.modules. The last error",
-        "过去一小时有作业失败，它们已被重试或删除。使用 removeOnFail 时，应用会立即删除它们，最新版 Vona 默认如此。要在 Vona 中保留它们，请在 config.modules 中加上 'a-queue': { worker: { removeOnFail: { count: 1000 } } }。最近的错误";
+        "过去一小时有作业失败，它们已被重试或删除。使用 removeOnFail 时，应用会立即删除它们，最新版 Vona 默认如此。\
+        要在 Vona 中保留它们，请在 config.modules 中加上 \
+        'a-queue': { worker: { removeOnFail: { count: 1000 } } }。最近的错误";
     attempt_failed: "an attempt failed {0} ago, and its job waits for the next one",
         "{0} 前有一次尝试失败，作业正在等待下一次尝试";
     attempts_fail: "Jobs wait for their next attempt. The last error", "作业正在等待下一次尝试。最近的错误";

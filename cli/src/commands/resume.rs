@@ -3,9 +3,9 @@
 use cabloy_crds::CabloyCluster;
 
 use crate::exit_code::Failure;
-use crate::suspension::{Action, SuspendArgs, await_leader, includes, suspended_by_manifest};
+use crate::suspension::{Action, SuspendArgs, await_leader};
 use crate::terminal;
-use crate::user_request::{Names, UserRequest};
+use crate::user_request::{Names, UserRequest, includes, suspended_by_manifest};
 
 pub async fn run(args: SuspendArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;

@@ -12,7 +12,6 @@ use super::cache::Snapshot;
 use super::failed_jobs::FailedPage;
 use super::frame::{PageContext, render};
 use super::job::{JobPage, selected_jobs};
-use super::layout::Page;
 use super::queues::{QueuePage, QueuesPage};
 use super::receipt::Receipt;
 use super::widgets::query;
@@ -120,10 +119,10 @@ async fn job(
         .await;
     let mut page = context.live_page(format!("{} {}", selector.queue, job.id), snapshot);
     // Each read of the data is a command in a pod.
-    page.every = page
-        .every
-        .filter(|_| !job.has_ended())
-        .map(|seconds| 3 * seconds);
+    page.every = page.every.map(|seconds| 3 * seconds);
+    if job.has_ended() {
+        page = page.still();
+    }
     let zone = local_zone();
     Ok(render(&JobPage::new(
         page,
@@ -187,10 +186,7 @@ pub(super) async fn failed_jobs(
     }
 
     // Each read searches all failed jobs of the queue, so the page does not change by itself.
-    let mut page = Page {
-        every: None,
-        ..context.live_page(context.w.failed_jobs, &snapshot)
-    };
+    let mut page = context.live_page(context.w.failed_jobs, &snapshot).still();
     if let Some(receipt) = receipt {
         page.receipt = Some(Receipt::of_jobs(context.w, receipt));
     } else if is_waiting {

@@ -1,7 +1,6 @@
 //! What the template around each page shows.
 
 use super::language::Words;
-use super::pages::Problem;
 use super::receipt::Receipt;
 use crate::cluster::ClusterArgs;
 
@@ -35,6 +34,28 @@ pub struct Page {
     pub updated: Option<String>,
     /// Reason why the state is old.
     pub error: Option<String>,
+}
+
+impl Page {
+    /// Returns the frame for content that need not refresh. The warning of an outage must still end with it.
+    pub fn still(self) -> Self {
+        if self.outage.is_some() {
+            return self;
+        }
+        Self {
+            every: None,
+            ..self
+        }
+    }
+}
+
+/// Line for a fact.
+pub struct Problem {
+    pub class: &'static str,
+    pub title: String,
+    /// Page with more about it.
+    pub link: Option<String>,
+    pub message: String,
 }
 
 /// Link to a part of an app.

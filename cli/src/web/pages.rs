@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 pub use self::schedule::SchedulePage;
-pub use self::summary::{Problem, outage};
+pub use self::summary::outage;
 use self::summary::{Summary, app_state, summary};
 use super::language::Words;
 use super::layout::Page;

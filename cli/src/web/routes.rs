@@ -6,7 +6,6 @@ use super::cache::Shared;
 use super::frame::{PageContext, render};
 use super::history::PastRuns;
 use super::job_routes;
-use super::layout::Page;
 use super::pages::{AppsPage, Filter, PodsPage, SchedulePage, SchedulesPage};
 use super::requests::{post_request, request_page};
 use super::run::{self, Log, RunPage};
@@ -209,10 +208,7 @@ async fn run(
         (_, None) => Some(source.log(context.w, app, &name, row).await),
     };
     // A finished run does not change.
-    let page = Page {
-        every: None,
-        ..context.live_page(&name, &snapshot)
-    };
+    let page = context.live_page(&name, &snapshot).still();
     let zone = app.zone_of(&name, &local_zone());
     Ok(render(&RunPage::new(page, app, row, log, &zone)))
 }

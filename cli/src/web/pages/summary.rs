@@ -15,7 +15,7 @@ use super::{View, why};
 use crate::facts::{Fact, Topic, facts};
 use crate::model::app::{App, AppState};
 use crate::web::language::Words;
-use crate::web::layout::Page;
+use crate::web::layout::{Page, Problem};
 use crate::web::widgets::link_to;
 
 /// Maximum number of schedules whose problem stands at the top of the page.
@@ -26,15 +26,6 @@ pub(super) struct Summary {
     pub state: String,
     pub text: String,
     pub problems: Vec<Problem>,
-}
-
-/// Line for a fact.
-pub struct Problem {
-    pub class: &'static str,
-    pub title: String,
-    /// Page with more about it.
-    pub link: Option<String>,
-    pub message: String,
 }
 
 /// Returns the class and the word for the state of an app.
