@@ -429,4 +429,27 @@ mod tests {
             assert_eq!(time.as_secs(), expected);
         }
     }
+
+    #[test]
+    fn one_tick_is_repaired_only_if_it_is_a_tick_and_has_failed() {
+        let resource = crate::fixtures::shop(&json!({}));
+        let mut app = crate::fixtures::state(&json!({}));
+        let range =
+            json!({"first": "2026-12-17T02:00:00Z", "last": "2026-12-17T02:02:30Z", "ticks": 6});
+        let list = json!({"ranges": [range], "unlisted": 8});
+        app.schedules[1].failed_ticks = serde_json::from_value(list).unwrap();
+        for (time, expected) in [
+            (None, "6 runs, 8 left out"),
+            (Some("02:01:00"), "1 runs, 0 left out"),
+            (Some("02:01:01"), "had no tick at"),
+            (Some("02:03:00"), "is not listed"),
+        ] {
+            let tick = time.map(|time| format!("2026-12-17T{time}Z").parse().unwrap());
+            let answer = match select_repair(&app, &resource, "restock", tick) {
+                Ok(repair) => format!("{} runs, {} left out", repair.runs(), repair.unlisted),
+                Err(failure) => failure.to_string(),
+            };
+            assert!(answer.contains(expected), "{answer}");
+        }
+    }
 }

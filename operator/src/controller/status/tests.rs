@@ -307,6 +307,30 @@ fn without_a_pod_or_with_all_schedules_suspended_nothing_is_ok() {
 }
 
 #[test]
+fn a_past_incident_does_not_hide_that_there_is_no_pod() {
+    let spec = scheduled(&["tick"]);
+    let problem = json!({ "reason": "StartupBypassed", "message": "a pod was early" });
+    let incident = json!({ "uid": "a", "until": "2100-01-01T00:00:00Z", "problem": problem });
+    let mut file: cabloy_crds::agent_config::AgentFile = serde_json::from_value(json!({
+        "cluster": "prod/shop",
+        "app": { "name": "shop", "framework": "generic", "port": 7002, "health": { "tcp": {} } },
+        "election": { "ttlMs": 3000 },
+    }))
+    .unwrap();
+    file.operator_state.incidents.recent = vec![serde_json::from_value(incident).unwrap()];
+    let with_incident = |agents| ObservedState {
+        agent_file: Some(file.clone()),
+        ..observed(agents)
+    };
+
+    let leads = with_incident(vec![leader_with(Verdict::Done)]);
+    let before = status_of(&spec, &leads, &rolled_out());
+    assert_eq!(message(&before, "Ready"), "a pod was early");
+    let (status, _) = compute_from(&spec, &with_incident(vec![]), &rolled_out(), Some(&before));
+    assert!(message(&status, "Ready").contains("have no pod"));
+}
+
+#[test]
 fn without_a_leader_no_schedule_stays_ok() {
     let spec = scheduled(&["tick"]);
     let leads = observed(vec![leader_with(Verdict::Done)]);
