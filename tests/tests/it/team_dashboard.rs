@@ -55,7 +55,7 @@ pub async fn behind_an_ingress(cluster: &'static Cluster, image: &Path) {
     };
     scale("redis-main").await;
     until_summary(stage, "0/2 ok, 1 failed, 1 unknown").await;
-    mei.await_answer(&["status"], 1, &["UNKNOWN", "cannot run"])
+    mei.await_answer(&["status"], 0, &["UNKNOWN", "cannot run"])
         .await;
     in_browser("withoutRedis", &settings).await;
 
