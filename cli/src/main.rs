@@ -15,8 +15,6 @@ mod lookup;
 mod manifest;
 mod model;
 mod next_command;
-#[cfg(test)]
-mod pasted_commands;
 mod signals;
 mod spec_diff;
 mod suspension;
@@ -167,6 +165,8 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    mod pasted_commands;
+
     use super::*;
 
     #[test]

@@ -152,7 +152,9 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             args.print(&format!("{}: {line}", EN.failed_ticks));
         }
         if args.dry_run && (left_out.is_some() || !lines.is_empty()) {
-            left_out.iter().for_each(|text| args.print(text));
+            if let Some(text) = &left_out {
+                args.print(text);
+            }
             let lines: Vec<_> = lines.into_iter().chain(left_out).collect();
             return args.print_result(&id, "Listed", &lines.join("\n"));
         }
@@ -166,7 +168,9 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
             ));
             return args.print_result(&id, "Done", "no tick is undone");
         };
-        left_out.iter().for_each(|text| args.print(text));
+        if let Some(text) = &left_out {
+            args.print(text);
+        }
         if repair.may_be_covered() && !args.confirm_repeat(repair.runs()).await? {
             let dismiss = args
                 .cluster
@@ -299,7 +303,9 @@ async fn follow(
                         print(&bar);
                     }
                     print("ok");
-                    left_out.into_iter().for_each(print);
+                    if let Some(text) = left_out {
+                        print(text);
+                    }
                     return args.print_result(id, "Done", left_out.unwrap_or_default());
                 }
                 Progress::Needless(why) => {
@@ -314,10 +320,9 @@ async fn follow(
                             task: args.name.clone(),
                         },
                     );
-                    log.line(&args.cluster.place(&app))
-                        .as_deref()
-                        .into_iter()
-                        .for_each(print);
+                    if let Some(line) = log.line(&args.cluster.place(&app)) {
+                        print(&line);
+                    }
                     args.print_result(id, "Failed", why)?;
                     return Err(Failure::Shown);
                 }
