@@ -228,7 +228,7 @@ impl AppClient {
                 outcome
             }
             ResponseAction::InProgress(_) | ResponseAction::Accepted { .. } => {
-                outcome_now(OutcomeKind::Failed, "Refused", &response.status.to_string())
+                outcome_now(OutcomeKind::Failed, "Refused", response.status.to_string())
             }
         };
         Ok(Echo {

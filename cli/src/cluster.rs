@@ -85,7 +85,7 @@ pub struct Cluster {
     pub namespace: String,
     app: Option<String>,
     /// Options with which the user has reached it.
-    args: ClusterArgs,
+    args: Arc<ClusterArgs>,
     forwarding: Option<Arc<Forwarding>>,
     /// Present if this process reaches the agents at the addresses of their pods.
     direct: Option<Arc<SharedAnswers>>,
@@ -473,7 +473,8 @@ impl Cluster {
         }
         match (error, app.unsupported_leader()) {
             (Some(_), Some(cause)) => Err(format!(
-                "{cause}: `{} doctor` prints the command that updates it",
+                "{cause}: `{} doctor` with the same options prints the command \
+ that updates it",
                 crate::invocation::command_name()
             )),
             (Some(error), None) => Err(error),
@@ -582,7 +583,7 @@ mod tests {
             path => agent(path),
         });
         let cluster = Cluster {
-            args: ClusterArgs::default(),
+            args: Arc::default(),
             client,
             context: None,
             namespace: "shop".into(),
@@ -596,7 +597,7 @@ mod tests {
     #[tokio::test]
     async fn the_history_of_a_shard_can_be_read_and_no_other_path() {
         let cluster = Cluster {
-            args: ClusterArgs::default(),
+            args: Arc::default(),
             client: client(|_| (200, json!(History::default()))),
             context: None,
             namespace: "shop".into(),
@@ -666,7 +667,7 @@ mod tests {
             let mut args = ClusterArgs::default();
             args.context = Some("prod".into());
             let cluster = Cluster {
-                args,
+                args: Arc::new(args),
                 client: client(respond),
                 context: Some("prod".into()),
                 namespace: "shop".into(),
@@ -693,7 +694,7 @@ mod tests {
         let edits = Arc::new(AtomicUsize::new(0));
         let count = edits.clone();
         let cluster = Cluster {
-            args: ClusterArgs::default(),
+            args: Arc::default(),
             client: client(move |path| match path {
                 "/apis/cabloy.io/v1alpha1/namespaces/shop/cabloyclusters" => {
                     let list = json!({ "metadata": {}, "items": [shop(&json!({}))] });

@@ -156,7 +156,7 @@ pub async fn await_leader(
     let doctor = args.cluster.command("doctor");
     Err(anyhow!(
         "no leader has acted, so schedules may {state}. The request stays: it needs the \
-         operator, a leader, and nodes that reach the API server; `{doctor}` checks them"
+         operator, a leader, and nodes that reach the API server; to check them: {doctor}"
     )
     .into())
 }

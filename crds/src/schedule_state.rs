@@ -392,7 +392,7 @@ fn failed(name: &str, last: &FinishedRun, failed_ticks: &FailedTicks) -> Evaluat
         _ => (Health::Failed, ProblemKind::TickFailed),
     };
     let message = message!["{name} at ", last.tick, ": ", last.failure()]
-        .suggesting(RUN_AGAIN, Remedy::after_failure(name, failed_ticks, last));
+        .suggesting(RUN_AGAIN, last.remedy(name, failed_ticks));
     Evaluation {
         // A native schedule cannot run a past tick.
         tick: (last.trigger.is_none() && !is_native(name)).then_some(last.tick),

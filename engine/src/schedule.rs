@@ -496,7 +496,7 @@ impl ActiveSchedule {
             verdict: Verdict::Unknown,
             reason: "UnreadableState".to_owned(),
             message: Message::from("its saved state cannot be read, so it starts again")
-                .quoting(&error.to_string()),
+                .quoting(error),
             attempts: 0,
             ..FinishedRun::done(now)
         });

@@ -185,8 +185,8 @@ fn unready(pod: &Pod, events: &[Event], agent: &AgentStatus, now: Timestamp) -> 
         && duration >= PROBE_TIME
     {
         let mut cause = quote(None, warning.note.as_deref());
-        // The rest would be the output of the probe's command, which may have secrets.
-        if has_exec_probe(pod)
+        // The rest would be the output of the probe's command, or the body of a redirect. Both may have secrets.
+        if (has_exec_probe(pod) || warning.reason.as_deref() == Some("ProbeWarning"))
             && let Some(end) = cause.find(':')
         {
             cause.truncate(end);
@@ -464,7 +464,12 @@ fn cannot_start(
         ""
     };
     let reason = waiting.reason.as_deref();
-    let quoted = PodFault::quoted(pod, reason, waiting.message.as_deref());
+    // That message has the output of the app's hook, which must not reach a chat.
+    let message = waiting
+        .message
+        .as_deref()
+        .filter(|_| reason != Some("PostStartHookError"));
+    let quoted = PodFault::quoted(pod, reason, message);
     let sentence = |why: &str| format!("{} cannot start: {why}{advice}", subject(pod, container));
     PodFault {
         cause: sentence(&quoted.cause),

@@ -101,7 +101,7 @@ impl<'a> CallProgress<'a> {
         let is_undelivered = matches!(error, CallError::Connect { .. } | CallError::Unread(_));
         if is_first_request && is_undelivered {
             // The app is starting or stopping. The run is retried, so the tick is not lost.
-            return ResponseAction::Finished(not_started(NO_CONNECTION, &error.to_string()));
+            return ResponseAction::Finished(not_started(NO_CONNECTION, error.to_string()));
         }
         ResponseAction::Finished(failed(error))
     }
@@ -115,5 +115,5 @@ pub(super) fn failed(error: &CallError) -> Outcome {
         CallError::Header(_) => (OutcomeKind::Failed, MISSING_SECRET),
         CallError::Request(_) => (OutcomeKind::Rejected, "BadRequest"),
     };
-    outcome_now(kind, reason, &error.to_string())
+    outcome_now(kind, reason, error.to_string())
 }

@@ -171,8 +171,11 @@ pub fn interpret_response(
                 after: poll_delay,
             },
             None => unclear(
-                Message::from("the app accepts the run, but its Location is no HTTP address that the agent can poll")
-                    .quoting(&format!("{location:?}")),
+                Message::from(
+                    "the app accepts the run, but its Location is no HTTP address \
+                 that the agent can poll",
+                )
+                .quoting(&format!("{location:?}")),
             ),
         },
         (202, None) if is_poll => ResponseAction::InProgress(poll_delay),
@@ -183,7 +186,10 @@ pub fn interpret_response(
                 "AppFailed",
                 code_message(&code.to_string()).quoting(&text(body)),
             ),
-            Code::Unreadable => unclear(Message::from("the code of the answer cannot be read").quoting(&text(body))),
+            Code::Unreadable => {
+                let message = Message::from("the code of the answer cannot be read");
+                unclear(message.quoting(&text(body)))
+            }
         },
         (303, _) if is_poll => ResponseAction::Finished(outcome(OutcomeKind::Done, "")),
         // The app does not know the path, so it has passed the work on.
@@ -191,7 +197,10 @@ pub fn interpret_response(
             ResponseAction::Finished(outcome(OutcomeKind::Done, ""))
         }
         // These concern the address of the poll, not the route of the schedule.
-        (404 | 410, _) if is_poll => unclear(message!["the app accepted the run, but answers its poll with {status}"].quoting(path)),
+        (404 | 410, _) if is_poll => {
+            let message = message!["the app accepted the run, but answers its poll with {status}"];
+            unclear(message.quoting(path))
+        }
         (404, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, NOT_IN_THIS_VERSION)),
         (409, _) if request != RequestKind::Plain || **body == *IN_PROGRESS => {
             ResponseAction::InProgress(poll_delay)

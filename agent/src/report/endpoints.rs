@@ -13,7 +13,6 @@ use axum::{Extension, Router};
 use cabloy_crds::activity::Query;
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::names::STARTED_PATH;
-use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::redaction::Redact;
 use cabloy_crds::termination::explain_row;
@@ -322,12 +321,7 @@ async fn answer_with_jobs<T: serde::Serialize + Redact>(
         Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
     };
     // The number of results would confirm a guess, letter by letter.
-    let whole_queue = JobSelector {
-        queue: query.jobs.queue.clone(),
-        tenant: query.jobs.tenant.clone(),
-        ..JobSelector::default()
-    };
-    if audience == Audience::Anybody && query.jobs != whole_queue {
+    if audience == Audience::Anybody && query.jobs.is_search() {
         let refusal = "a search by the id or the error of a job needs the header Cabloy-Token";
         return (StatusCode::FORBIDDEN, refusal).into_response();
     }

@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{AgentStatus, Problem, ReceiverStatus};
+use cabloy_crds::agent_status::{AgentStatus, ReceiverStatus};
 use cabloy_crds::enums::ReceiverType;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::alerts;
@@ -152,7 +152,7 @@ impl Duty for Notifier {
 
         let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
         Report {
-            problems: receivers.iter().filter_map(undelivered).collect(),
+            problems: deliveries.values().filter_map(Delivery::problem).collect(),
             findings: receivers,
             ..Report::default()
         }
@@ -169,14 +169,6 @@ fn is_redis_full(status: &AgentStatus) -> bool {
             .filter(|problem| problem.reason == ProblemKind::OutOfMemory)
             .count();
         full > 0 && 2 * full >= election.masters.len()
-    })
-}
-
-fn undelivered(receiver: &ReceiverStatus) -> Option<Problem> {
-    Some(Problem {
-        reason: ProblemKind::NotDelivered,
-        message: receiver.error.as_ref()?.into(),
-        path: Some(format!("receivers.{}", receiver.name)),
     })
 }
 

@@ -136,7 +136,7 @@ async fn test_all(
 fn log_result(ConnectionTest { partial, error, .. }: &ConnectionTest) {
     match error {
         Some(problem) => {
-            tracing::debug!(error = problem.message.as_str(), "a connection test failed")
+            tracing::debug!(error = problem.message.as_str(), "a connection test failed");
         }
         None if *partial => tracing::debug!(
             reason = "this pod lacks a Secret of the connection, so it cannot log in",

@@ -303,7 +303,7 @@ impl ClusterArgs {
                 kubectl: args.kubectl(),
                 is_needed: false.into(),
             })),
-            args,
+            args: Arc::new(args),
         }
     }
 }

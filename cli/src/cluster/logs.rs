@@ -242,7 +242,7 @@ mod tests {
             });
             let error = json!({ "message": "unable to retrieve", "reason": "", "code": code });
             let cluster = Cluster {
-                args: crate::cluster::ClusterArgs::default(),
+                args: std::sync::Arc::default(),
                 client: client(move |path| {
                     if path.ends_with("/log") {
                         (code, error.clone())

@@ -86,7 +86,7 @@ mod tests {
             (slice(json!([endpoint(false), endpoint(true)])), false),
         ] {
             let cluster = Cluster {
-                args: crate::cluster::ClusterArgs::default(),
+                args: std::sync::Arc::default(),
                 client: client(move |_| (200, json!({ "metadata": {}, "items": slices }))),
                 context: None,
                 namespace: "shop".into(),

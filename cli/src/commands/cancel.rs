@@ -102,8 +102,7 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
 
         let history = cluster_args.command("history");
         return Err(anyhow!(
-            "the run finished before the request reached it: `{history} {name}` shows its \
-                 result"
+            "the run finished before the request reached it; its result: {history} {name}"
         )
         .into());
     }
@@ -111,7 +110,7 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
     let doctor = cluster_args.command("doctor");
     Err(anyhow!(
         "the run is still open, and the request stays: it needs the operator and a leader; \
-         `{doctor}` checks both"
+         to check both: {doctor}"
     )
     .into())
 }

@@ -82,7 +82,7 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
     let doctor = args.cluster.command("doctor");
     Err(anyhow!(
         "the ticks are still listed, and the request stays: it needs the operator and a leader; \
-         `{doctor}` checks both"
+         to check both: {doctor}"
     )
     .into())
 }

@@ -377,7 +377,7 @@ fn app_checks(
     }
     if let Some(why) = &app.summary_only {
         checks.push(Check::Warn(format!(
-            "`cabloy status` can show only a summary: {why}"
+            "the status can show only a summary: {why}"
         )));
     }
     checks

@@ -76,7 +76,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     if jobs.id.is_none() && !all {
         return Err(Failure::Usage(format!(
             "{} is for the jobs of a queue: write the id of a job, or --all. If {queue} is a \
-             schedule or a startup task, run `{for_task}`",
+             schedule or a startup task, run: {for_task}",
             action.verb()
         )));
     }
@@ -94,7 +94,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
                 Verb::Remove => "clear its failed ticks",
             };
             return Err(Failure::Usage(format!(
-                "{queue} is no queue: to {purpose}, run `{for_task}`"
+                "{queue} is no queue: to {purpose}, run: {for_task}"
             )));
         }
         checked => checked?,
@@ -124,7 +124,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     };
     Err(anyhow!(
         "not all jobs are {state} yet. The request stays: it needs the operator and a leader; \
-         `{}` checks both",
+         to check both: {}",
         cluster_args.command("doctor")
     )
     .into())
@@ -147,7 +147,7 @@ async fn read_selected(
             None => None,
         };
         let why = why_not_failed(found.as_ref(), &EN);
-        return Err(anyhow!("{why} `{list}` lists the failed jobs").into());
+        return Err(anyhow!("{why} To list the failed jobs: {list}").into());
     }
     if jobs.id.is_some() || failed.jobs.is_empty() {
         only_job(&failed.clone().into(), &EN)?;
@@ -199,12 +199,12 @@ async fn receipt(cluster: &Cluster, request: &JobRequest) -> Option<JobReceipt> 
 
 /// Describes a result. `list` is the command that lists the failed jobs.
 fn result(verb: Verb, receipt: &JobReceipt, list: &str) -> Result<String, Failure> {
-    let next = format!("`{list}` lists those that fail again.");
+    let next = format!("To list those that fail again: {list}");
     let count = number(receipt.count);
     match (verb, receipt.count, receipt.skipped) {
         (_, 0, 0) => Err(anyhow!(
-            "no job was {}, because somebody has retried or removed it meanwhile: `{list}` lists \
-             the failed ones",
+            "no job was {}, because somebody has retried or removed it meanwhile. To list the \
+             failed ones: {list}",
             if verb == Verb::Retry {
                 "retried"
             } else {

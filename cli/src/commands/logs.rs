@@ -92,7 +92,7 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
                 .command(&format!("history {}", quoted(&args.name)));
             let why = history.problem.map_or_default(|why| format!(" ({why})"));
             return Err(anyhow!(
-                "no such run is in the history{why}. A missed tick has no log; `{list}` lists all"
+                "no such run is in the history{why}. A missed tick has no log; to list all: {list}"
             )
             .into());
         };

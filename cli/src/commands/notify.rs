@@ -65,7 +65,7 @@ pub async fn run(
     let doctor = cluster_args.command("doctor");
     Err(anyhow!(
         "no leader has sent the message. It needs the operator, a leader, and a right clock \
-         on this computer; `{doctor}` shows problems"
+         on this computer; to see problems: {doctor}"
     )
     .into())
 }

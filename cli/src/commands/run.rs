@@ -176,7 +176,7 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
                 .cluster
                 .command(&format!("dismiss {}", quoted(&args.name)));
             return Err(Failure::No(anyhow!(
-                "nothing was run; --tick runs one tick, and `{dismiss}` clears the list"
+                "nothing was run; --tick runs one tick; to clear the list: {dismiss}"
             )));
         }
         request = Request::repair(args.name.clone(), id.clone(), from, to);
@@ -245,7 +245,7 @@ async fn await_result(
     let history = args
         .cluster
         .command(&format!("history {}", quoted(&args.name)));
-    let advice = format!("The request stays, so do not repeat it: `{history}` shows its result");
+    let advice = format!("The request stays, so do not repeat it. Its result: {history}");
     let why = match result {
         Err(_) => "the run has no result within the timeout".to_owned(),
         Ok(Err(Failure::No(error))) => format!("{error:#}"),
@@ -333,7 +333,7 @@ async fn follow(
         if seen == Progress::Waiting && !has_explained && requested_at.elapsed() > EXPLAIN_AFTER {
             has_explained = true;
             let why = waiting_cause(&app, &args.name);
-            print(&format!("waits: {why}; `{doctor}` shows problems"));
+            print(&format!("waits: {why}; to see problems: {doctor}"));
         }
     }
 }

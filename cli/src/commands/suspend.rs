@@ -46,7 +46,8 @@ pub async fn run(args: SuspendWithReasonArgs) -> Result<(), Failure> {
         names.join(" ")
     };
     terminal::print(&format!(
-        "{} suspended. Open runs continue. Ticks until `{} {names}` never run.\n",
+        "{} suspended. Open runs continue. Ticks that are due meanwhile never run.\n\
+         To resume: {} {names}\n",
         args.subject(),
         args.cluster.command("resume"),
     ));

@@ -437,13 +437,7 @@ pub fn app_with(
         agent_token: status.agent_token.clone(),
         state: AppState::NotReady,
         reason: ready.map_or_default(|ready| ready.reason.clone()),
-        message: ready.map_or_else(
-            || {
-                let doctor = format!("`{} doctor` with the same options says why", command_name());
-                format!("no operator has reported on this app yet: {doctor}")
-            },
-            |ready| ready.message.clone(),
-        ),
+        message: ready.map_or_else(not_reported, |ready| ready.message.clone()),
         leader: leader(status, leading),
         read_at: now,
         summary_only: None,
@@ -485,6 +479,11 @@ pub fn app_with(
         };
     }
     app
+}
+
+fn not_reported() -> String {
+    let doctor = format!("`{} doctor` with the same options says why", command_name());
+    format!("no operator has reported on this app yet: {doctor}")
 }
 
 /// Only the operator sees these pods. While it is down, the rollout may have replaced them.

@@ -3,7 +3,9 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::failed_ticks::FailedTicks;
 use super::message::Message;
+use super::remedy::Remedy;
 
 /// Reason of a cancelled run. [`ReportedVerdict`] has no such value, so readers recognize the run by this reason.
 pub const CANCELLED: &str = "Cancelled";
@@ -73,6 +75,14 @@ impl FinishedRun {
     #[must_use]
     pub fn failure(&self) -> Message {
         crate::message![&self.reason, ": ", &self.message]
+    }
+
+    /// Returns what makes up for this failed run of `task`. A trigger has no tick, and neither has a run that was
+    /// never tried.
+    #[must_use]
+    pub fn remedy(&self, task: &str, failed: &FailedTicks) -> Remedy {
+        let has_tick = self.trigger.is_none() && self.attempts > 0;
+        Remedy::repeat(task, failed, has_tick.then_some(self.tick))
     }
 
     /// Returns whether a person asked for the run.

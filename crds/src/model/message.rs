@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::remedy::{Place, Remedy};
 use crate::syntax::foreign_text::ForeignText;
 
-/// Number of characters that the app's text keeps, however long our own words are.
+/// Number of characters that the app's text keeps, however long our words are.
 const MIN_QUOTE: usize = 60;
 
 const ELLIPSIS: &str = "…";

@@ -52,6 +52,12 @@ pub struct JobSelector {
 }
 
 impl JobSelector {
+    /// Returns whether it selects jobs by their id or their error, which are texts of the app.
+    #[must_use]
+    pub fn is_search(&self) -> bool {
+        self.id.is_some() || self.pattern.is_some()
+    }
+
     /// Returns the arguments with which a subcommand of `cabloy` selects these jobs.
     #[must_use]
     pub fn arguments(&self) -> String {

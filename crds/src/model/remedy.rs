@@ -8,7 +8,6 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::failed_ticks::FailedTicks;
-use super::finished_run::FinishedRun;
 use super::names::AGENT_CONTAINER;
 use super::object_names::ANNOTATE_OPTIONS;
 use super::task_id::{TaskId, is_native};
@@ -154,13 +153,6 @@ impl Remedy {
             Some(tick) if has_ticks => Self::RunTick { task, tick },
             Some(_) | None => Self::Run { task },
         }
-    }
-
-    /// Returns what makes up for this run. A manual one has no tick, and neither has one that was never tried.
-    #[must_use]
-    pub fn after_failure(task: &str, failed: &FailedTicks, run: &FinishedRun) -> Self {
-        let has_tick = run.trigger.is_none() && run.attempts > 0;
-        Self::repeat(task, failed, has_tick.then_some(run.tick))
     }
 
     /// Returns the command, which must end its line. `None` if the place has none, or if a name has a control

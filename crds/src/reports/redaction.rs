@@ -64,6 +64,7 @@ impl Redact for AgentStatus {
             queues_with_failures,
             stalling_jobs,
             job_receipts,
+            receivers,
             moves,
             switchovers,
             connection_tests,
@@ -76,7 +77,6 @@ impl Redact for AgentStatus {
             revision: _,
             config: _,
             signing: _,
-            receivers: _,
             migrating_since: _,
             boot: _,
             redis_clients: _,
@@ -109,7 +109,11 @@ impl Redact for AgentStatus {
             job.id.redact();
         }
         // A receipt repeats its request, with the id or the error that has selected the jobs.
-        job_receipts.clear();
+        job_receipts.retain(|receipt| !receipt.request.jobs.is_search());
+        // A service may repeat the message that it refuses.
+        for receiver in receivers {
+            receiver.error.redact();
+        }
         moves.redact();
         switchovers.redact();
     }

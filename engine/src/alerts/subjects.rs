@@ -366,11 +366,7 @@ fn of_result(base_item: &Item, result: &FinishedRun) -> Item {
         attempts: Some(result.attempts),
         reason: result.reason.clone(),
         message: result.message.clone(),
-        command: Some(Remedy::after_failure(
-            &base_item.name,
-            &base_item.failed_ticks,
-            result,
-        )),
+        command: Some(result.remedy(&base_item.name, &base_item.failed_ticks)),
         ..base_item.clone()
     }
 }

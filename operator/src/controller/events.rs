@@ -68,10 +68,13 @@ pub fn workload_event(
                 workload: reference.in_kubectl(),
                 revision: *number,
             };
-            let note = message!["{reference}: the operator has added a revision, so a plain undo stays on this release"]
-                .suggesting("to go back, unless it has raised a fileVersion", undo)
-                .written_for(place)
-                .to_string();
+            let note = message![
+                "{reference}: the operator has added a revision, so a plain undo \
+                 stays on this release"
+            ]
+            .suggesting("to go back, unless it has raised a fileVersion", undo)
+            .written_for(place)
+            .to_string();
             return Some(change_event(
                 EventType::Warning,
                 "RevisionAdded".into(),

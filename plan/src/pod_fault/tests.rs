@@ -200,6 +200,17 @@ fn an_app_leaves_its_crash_loop_when_it_has_run_long_enough() {
 }
 
 #[test]
+fn the_output_of_a_hook_is_not_quoted() {
+    let waiting = json!({"reason": "PostStartHookError", "message": "no row for mei@example.com"});
+    let pod = with_container(&json!({"name": "app", "state": {"waiting": waiting}}));
+    let fault = describe(&pod, NOW).unwrap();
+    assert!(
+        fault.contains("PostStartHookError") && !fault.contains("mei"),
+        "{fault}"
+    );
+}
+
+#[test]
 fn a_crash_explains_a_run_unless_it_is_part_of_a_quick_loop_or_a_deploy() {
     let crash = format!("the app exited with code 1; {MORE}");
     for (restarts, lifetime, is_kept) in [(3, 1, true), (4, 59, false), (4, 60, true)] {

@@ -8,8 +8,10 @@ mod heartbeat_receiver;
 use std::path::Path;
 
 use cabloy_crds::agent_config::{Notifications, Receiver};
-use cabloy_crds::agent_status::ReceiverStatus;
+use cabloy_crds::agent_status::{Problem, ReceiverStatus};
 use cabloy_crds::enums::ReceiverType;
+use cabloy_crds::message::Message;
+use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::alerts::{Problems, SeenProblems};
 use cabloy_engine::record_id::RecordId;
 use cabloy_redlock::record::Data;
@@ -194,6 +196,22 @@ impl Delivery {
         }
     }
 
+    /// Returns the problem of a receiver that gets no messages.
+    pub(super) fn problem(&self) -> Option<Problem> {
+        let error = &self.state.failure.as_ref()?.error;
+        // A service may repeat the message that it refuses.
+        let message = if self.receiver.details {
+            Message::quote(error)
+        } else {
+            error.into()
+        };
+        Some(Problem {
+            reason: ProblemKind::NotDelivered,
+            message,
+            path: Some(format!("receivers.{}", self.receiver.name)),
+        })
+    }
+
     /// Returns whether a person waits for a test message, and records the request.
     fn take_test_request(&mut self, dispatch: &Dispatch<'_>) -> bool {
         let Some(requested_at) = dispatch.notifications.test else {
@@ -341,7 +359,7 @@ impl Delivery {
             // The service may have refused a word of the app or of Redis.
             debug!("sending again without messages, because the service has refused the text");
             for item in &mut items {
-                item.message = cabloy_crds::message::Message::default();
+                item.message = Message::default();
             }
             sent = self.post(dispatch, destination, &items).await;
         }

@@ -194,7 +194,7 @@ async fn add_job(
     };
     let job = match Job::new(target, transports.loaded.file.app.framework, &call.id()) {
         Ok(job) => job,
-        Err(error) => return outcome_now(OutcomeKind::Rejected, "BadRequest", &error.to_string()),
+        Err(error) => return outcome_now(OutcomeKind::Rejected, "BadRequest", error.to_string()),
     };
     let mut connection = match transports.roles.connection(role, server).await {
         Ok(connection) => connection,
@@ -230,7 +230,7 @@ async fn publish(transports: &Transports<'_>, call: &Call, target: &BroadcastTar
     let message = match broadcast::message(target, transports.loaded.file.app.framework, &call.id())
     {
         Ok(message) => message,
-        Err(error) => return outcome_now(OutcomeKind::Rejected, "BadRequest", &error.to_string()),
+        Err(error) => return outcome_now(OutcomeKind::Rejected, "BadRequest", error.to_string()),
     };
     let mut connection = match transports.roles.connection(role, server).await {
         Ok(connection) => connection,
@@ -274,7 +274,7 @@ fn no_server(role: &str) -> Outcome {
     outcome_now(
         OutcomeKind::Failed,
         "MissingFile",
-        &format!("there is no Redis for role {role}: the condition AgentsHealthy says why"),
+        format!("there is no Redis for role {role}: the condition AgentsHealthy says why"),
     )
 }
 
@@ -282,7 +282,7 @@ fn not_connected(call: &Call, role: &str, server: &Server, error: &NodeError) ->
     match error.kind {
         ErrorKind::Unreachable | ErrorKind::Timeout | ErrorKind::ReadOnly => not_started(
             "NoConnection",
-            &format!("no connection to role {role} at {}: {error}", server.name),
+            format!("no connection to role {role} at {}: {error}", server.name),
         ),
         _ => refused(call, role, server, error),
     }

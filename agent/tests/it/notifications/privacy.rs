@@ -177,8 +177,13 @@ async fn the_error_of_a_run_a_startup_a_job_or_a_command_stays_private() {
         assert_eq!(ask(&agents[0], search, Some(TOKEN)).await.0, 200);
     }
 
+    assert_only_a_trusted_receiver_gets_the_texts(&on_call).await;
+}
+
+async fn assert_only_a_trusted_receiver_gets_the_texts(on_call: &OnCall) {
     // A new receiver gets all present failures.
-    stage
+    on_call
+        .stage
         .files
         .edit(|file| file["notifications"] = json!({"receivers": []}));
     on_call.add(&json!({"name": "trusted", "type": "Webhook", "details": true}));

@@ -75,7 +75,7 @@ pub(super) async fn cancel(selector: JobSelector, args: &ClusterArgs) -> Result<
             .to_owned()
     } else {
         format!(
-            "the request needs the operator and a leader; `{}` checks both",
+            "the request needs the operator and a leader; to check both: {}",
             args.command("doctor")
         )
     };

@@ -86,8 +86,16 @@ fn list(jobs: &JobSelector, failed: &FailedJobs, zone: &TimeZone, args: &Cluster
         let _ = writeln!(text, "List one cause with: {}", command("queues", &options));
     }
     let _ = writeln!(text, "Show one with: {} JOB", command("queues", ""));
-    let _ = writeln!(text, "Retry with: {} JOB, or --all", command("retry", ""));
-    let _ = writeln!(text, "Remove with: {} JOB, or --all", command("remove", ""));
+    let _ = writeln!(
+        text,
+        "Retry one, or --all, with: {} JOB",
+        command("retry", "")
+    );
+    let _ = writeln!(
+        text,
+        "Remove one, or --all, with: {} JOB",
+        command("remove", "")
+    );
     text
 }
 

@@ -190,10 +190,7 @@ impl<'a> ProgressTracker<'a> {
             }
         }
         if self.ticks > 1 || finished < all {
-            parts.push(format!(
-                "`cabloy history {}` has all results",
-                crate::terminal::quoted(name)
-            ));
+            parts.push("the history has all results".to_owned());
         }
         parts.join("; ")
     }

@@ -150,7 +150,7 @@ impl schemars::JsonSchema for Message {
                     "type": "string",
                 },
                 "markup": {
-                    "description": "Parts of the message, from which `cabloy` writes it for its reader.",
+                    "description": "Parts of the message, for `cabloy`.",
                     "type": "object",
                     "x-kubernetes-preserve-unknown-fields": true,
                 },

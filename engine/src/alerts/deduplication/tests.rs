@@ -444,7 +444,7 @@ fn the_alert_about_a_silent_run_has_the_command_that_deletes_its_pod() {
     let item = &world.items(5)[0];
     assert!(item.message.contains("pod web-0 on node n2"), "{item:?}");
     assert_eq!(
-        command_of(&item).unwrap(),
+        command_of(item).unwrap(),
         "kubectl delete pod web-0 --force --namespace prod"
     );
 }

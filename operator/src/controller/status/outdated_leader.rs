@@ -37,8 +37,8 @@ pub(super) fn add_warning(
     };
     let (name, version) = (&pod.name, &agent.version);
     let message = message![
-        "pod {name} has agent {version}, which is older than {OLDEST_AGENT} and may ignore parts of \
-         the resource: ",
+        "pod {name} has agent {version}, which is older than {OLDEST_AGENT} and may ignore \
+         parts of the resource: ",
         advice
     ];
     findings.retain(|finding| finding.kind() != ProblemKind::UpdateAvailable);
@@ -72,7 +72,8 @@ fn advice(
     let advice = if has_other_image {
         "update it"
     } else {
-        "the operator injects the same image, so first remove agent.image.tag from the values of its chart"
+        "the operator injects the same image, so first remove agent.image.tag from the values \
+         of its chart"
     };
     Message::from(advice).suggesting(update.purpose, update.remedy)
 }

@@ -235,7 +235,8 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
     };
     let ready = progress.available;
     let message = message![
-        "{reference}: {updated} of {wanted} pods run the newest revision{counted} {ready} are ready",
+        "{reference}: {updated} of {wanted} pods run the newest revision{counted} {ready} are \
+         ready",
         obstacle
     ];
     Some(Finding::new(ProblemKind::RollingOut, message))
