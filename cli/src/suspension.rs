@@ -153,7 +153,7 @@ pub async fn await_leader(
         Action::Suspend => "still run",
         Action::Resume => "still be suspended",
     };
-    let doctor = args.cluster.command("doctor");
+    let doctor = args.cluster.doctor();
     Err(anyhow!(
         "no leader has acted, so schedules may {state}. The request stays: it needs the \
          operator, a leader, and nodes that reach the API server; to check them: {doctor}"

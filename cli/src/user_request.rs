@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::anyhow;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::suspension::{Suspension, Suspensions, covers};
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::{EN, fill};
@@ -64,6 +65,19 @@ pub fn cancel(schedule: &str, at: Timestamp, person: &str) -> UserRequest {
 pub enum Names {
     All,
     These(Vec<String>),
+}
+
+impl Names {
+    /// Returns a subcommand of `cabloy` for these schedules.
+    pub fn invocation(&self, subcommand: &str) -> Invocation {
+        match self {
+            Self::All => Invocation::new(subcommand, &[]).with(["--all"]),
+            Self::These(names) => {
+                let names: Vec<_> = names.iter().map(String::as_str).collect();
+                Invocation::new(subcommand, &names)
+            }
+        }
+    }
 }
 
 /// Returns whether `names` selects this schedule or shard. The name of a schedule selects all its shards.

@@ -30,6 +30,6 @@ pub use reports::{
 #[cfg(feature = "crd")]
 pub use resource::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
 pub use syntax::{
-    cron, digest, duration, foreign_text, is_default, job_pattern, json_text, one_line,
+    cron, digest, duration, foreign_text, invocation, is_default, job_pattern, json_text, one_line,
     request_path, shell, workdays,
 };

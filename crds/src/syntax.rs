@@ -5,6 +5,7 @@ pub mod cron;
 pub mod digest;
 pub mod duration;
 pub mod foreign_text;
+pub mod invocation;
 pub mod job_pattern;
 pub mod json_text;
 pub mod one_line;

@@ -2380,7 +2380,7 @@ spec:
                       nullable: true
                       type: string
                     markup:
-                      description: Parts of the message, from which `cabloy` writes it for its reader.
+                      description: Parts of the message, for `cabloy`.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     message:
@@ -2432,7 +2432,7 @@ spec:
                       type: string
                     type: array
                   markup:
-                    description: Parts of the message, from which `cabloy` writes it for its reader.
+                    description: Parts of the message, for `cabloy`.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   message:
@@ -2495,7 +2495,7 @@ spec:
                       nullable: true
                       properties:
                         markup:
-                          description: Parts of the message, from which `cabloy` writes it for its reader.
+                          description: Parts of the message, for `cabloy`.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         message:
@@ -2622,7 +2622,7 @@ spec:
                       nullable: true
                       properties:
                         markup:
-                          description: Parts of the message, from which `cabloy` writes it for its reader.
+                          description: Parts of the message, for `cabloy`.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         message:
@@ -2659,7 +2659,7 @@ spec:
                       nullable: true
                       type: integer
                     markup:
-                      description: Parts of the message, from which `cabloy` writes it for its reader.
+                      description: Parts of the message, for `cabloy`.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     message:

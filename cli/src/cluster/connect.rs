@@ -16,6 +16,7 @@ use crate::exit_code::Failure;
 use crate::invocation::command_name;
 use crate::model::app::App;
 use crate::terminal;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::remedy::{Place, Shell};
 
 /// Where the app runs.
@@ -95,12 +96,21 @@ impl ClusterArgs {
     }
 
     /// Returns another command for the same app, such as `cabloy run --namespace shop`.
-    pub fn command(&self, name: &str) -> String {
-        let app = self
-            .app
-            .as_ref()
-            .map_or_default(|app| format!(" --app {}", terminal::quoted(app)));
-        format!("{} {name}{}{app}", command_name(), self.kubectl_options())
+    pub fn command(&self, invocation: &Invocation) -> String {
+        let option = |name: &str, value: Option<&String>| {
+            value.map_or_default(|value| vec![name.to_owned(), value.clone()])
+        };
+        let app = [
+            option("--namespace", self.namespace.as_ref()),
+            self.connection(),
+            option("--app", self.app.as_ref()),
+        ];
+        invocation.line(command_name(), &app.concat())
+    }
+
+    /// Returns the command that checks the app's operator, leader and Redis.
+    pub fn doctor(&self) -> String {
+        self.command(&Invocation::new("doctor", &[]))
     }
 
     /// Returns the same options with another app.
@@ -351,8 +361,9 @@ mod tests {
     #[test]
     fn a_suggested_command_is_about_the_same_app() {
         let text = |text: &str| Some(text.to_owned());
+        let run = Invocation::new("run", &[]);
         let mut args = ClusterArgs::default();
-        assert_eq!(args.command("run"), "cabloy run");
+        assert_eq!(args.command(&run), "cabloy run");
         args = ClusterArgs {
             namespace: text("shop"),
             context: text("prod"),
@@ -360,6 +371,10 @@ mod tests {
             ..args
         };
         let command = "cabloy run --namespace shop --context prod --app mall";
-        assert_eq!(args.command("run"), command);
+        assert_eq!(args.command(&run), command);
+
+        let jobs = Invocation::new("queues", &["-n"]).with(["--failed"]);
+        let command = "cabloy queues --failed --namespace shop --context prod --app mall -- -n";
+        assert_eq!(args.command(&jobs), command);
     }
 }

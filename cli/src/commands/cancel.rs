@@ -4,6 +4,7 @@ mod job;
 
 use anyhow::anyhow;
 use cabloy_crds::agent_status::FinishedRun;
+use cabloy_crds::invocation::Invocation;
 use clap::Args;
 use jiff::Timestamp;
 
@@ -100,14 +101,14 @@ pub async fn run(args: CancelArgs) -> Result<(), Failure> {
             return Ok(());
         }
 
-        let history = cluster_args.command("history");
+        let history = cluster_args.command(&Invocation::new("history", &[&name]));
         return Err(anyhow!(
-            "the run finished before the request reached it; its result: {history} {name}"
+            "the run finished before the request reached it; its result: {history}"
         )
         .into());
     }
 
-    let doctor = cluster_args.command("doctor");
+    let doctor = cluster_args.doctor();
     Err(anyhow!(
         "the run is still open, and the request stays: it needs the operator and a leader; \
          to check both: {doctor}"

@@ -79,7 +79,7 @@ pub async fn run(args: DismissArgs) -> Result<(), Failure> {
         return Ok(());
     }
 
-    let doctor = args.cluster.command("doctor");
+    let doctor = args.cluster.doctor();
     Err(anyhow!(
         "the ticks are still listed, and the request stays: it needs the operator and a leader; \
          to check both: {doctor}"

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest, JobSelector};
 use cabloy_crds::queue_report::FailedJobs;
@@ -72,7 +73,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     } = args;
     let jobs = job.selector(queue.clone(), pattern);
     let action = verb.action();
-    let for_task = cluster_args.command(&arguments_for_task(verb, &queue));
+    let for_task = cluster_args.command(&invocation_for_task(verb, &queue));
     if jobs.id.is_none() && !all {
         return Err(Failure::Usage(format!(
             "{} is for the jobs of a queue: write the id of a job, or --all. If {queue} is a \
@@ -100,7 +101,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
         checked => checked?,
     }
 
-    let list = cluster_args.command(&format!("queues {} --failed", terminal::quoted(&queue)));
+    let list = cluster_args.command(&Invocation::new("queues", &[&queue]).with(["--failed"]));
     let failed = read_selected(&cluster, &app, &jobs, &list).await?;
     let until = request_until(&failed, jiff::Timestamp::now()).map_err(|why| anyhow!(why))?;
     let request = JobRequest::new(action, jobs, until, &cluster.user().await);
@@ -125,7 +126,7 @@ pub async fn run(verb: Verb, args: JobRequestArgs) -> Result<(), Failure> {
     Err(anyhow!(
         "not all jobs are {state} yet. The request stays: it needs the operator and a leader; \
          to check both: {}",
-        cluster_args.command("doctor")
+        cluster_args.doctor()
     )
     .into())
 }
@@ -224,12 +225,12 @@ fn result(verb: Verb, receipt: &JobReceipt, list: &str) -> Result<String, Failur
 }
 
 /// Returns the command that does the same for the failed work of a schedule or startup task.
-fn arguments_for_task(verb: Verb, name: &str) -> String {
-    let quoted = terminal::quoted(name);
+fn invocation_for_task(verb: Verb, name: &str) -> Invocation {
+    let run = Invocation::new("run", &[name]);
     match (verb, TaskId::parse(name)) {
-        (Verb::Remove, _) => format!("dismiss {quoted}"),
-        (Verb::Retry, TaskId::Schedule(_) | TaskId::Shard(..)) => format!("run {quoted} --failed"),
-        (Verb::Retry, TaskId::Native(_) | TaskId::Startup(_)) => format!("run {quoted}"),
+        (Verb::Remove, _) => Invocation::new("dismiss", &[name]),
+        (Verb::Retry, TaskId::Schedule(_) | TaskId::Shard(..)) => run.with(["--failed"]),
+        (Verb::Retry, TaskId::Native(_) | TaskId::Startup(_)) => run,
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Instant;
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::history::{Row, Verdict};
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::object_names::CLUSTER_LABEL;
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::task_id::TaskId;
@@ -22,7 +23,7 @@ use crate::leader_wait::{MAX_READ_OUTAGE, MAX_WAIT, POLL_INTERVAL};
 use crate::model::app::App;
 use crate::model::open_log::{RunKey, RunState, expects_attempt, open_attempt, run_state};
 use crate::model::run_log::Excerpt;
-use crate::terminal::{self, quoted};
+use crate::terminal;
 
 /// Options of `cabloy logs`.
 #[derive(Debug, Args)]
@@ -89,7 +90,7 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
         let Some(row) = last_run(&history.rows, tick) else {
             let list = args
                 .cluster
-                .command(&format!("history {}", quoted(&args.name)));
+                .command(&Invocation::new("history", &[&args.name]));
             let why = history.problem.map_or_default(|why| format!(" ({why})"));
             return Err(anyhow!(
                 "no such run is in the history{why}. A missed tick has no log; to list all: {list}"

@@ -62,7 +62,7 @@ pub async fn run(
         }
     }
 
-    let doctor = cluster_args.command("doctor");
+    let doctor = cluster_args.doctor();
     Err(anyhow!(
         "no leader has sent the message. It needs the operator, a leader, and a right clock \
          on this computer; to see problems: {doctor}"

@@ -173,7 +173,7 @@ fn notes(queue: &QueueCounts) -> Styled {
 /// Returns the lines below the table, each without the name of the queue at its start.
 fn lines_about(queue: &QueueCounts, args: &ClusterArgs, now: Timestamp) -> Vec<String> {
     let command = |verb: &str, id: &str, tenant: Option<&str>| {
-        args.command(&format!("{verb} {}", queue.job(id, tenant).arguments()))
+        args.command(&queue.job(id, tenant).invocation(verb))
     };
     let mut lines = Vec::new();
     if let Some(job) = &queue.stalling {

@@ -1,6 +1,7 @@
 //! `cabloy resume`: starts suspended schedules again.
 
 use cabloy_crds::CabloyCluster;
+use cabloy_crds::invocation::Invocation;
 
 use crate::exit_code::Failure;
 use crate::suspension::{Action, SuspendArgs, await_leader};
@@ -21,8 +22,8 @@ pub async fn run(args: SuspendArgs) -> Result<(), Failure> {
     }
     for name in paused(&resource, &args.names()) {
         terminal::print(&format!(
-            "{name} is paused after a failure. A manual run ends the pause: {} {name}\n",
-            args.cluster.command("run")
+            "{name} is paused after a failure. A manual run ends the pause: {}\n",
+            args.cluster.command(&Invocation::new("run", &[name]))
         ));
     }
     Ok(())

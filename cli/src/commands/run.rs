@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::duration::{self, InvalidDuration};
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::message::Suggestion;
 use cabloy_crds::remedy::Remedy;
 use cabloy_crds::request::{Request, new_id, unused_id};
@@ -27,7 +28,7 @@ use crate::leader_wait::{
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::Schedule;
-use crate::terminal::{self, Output, Styled, quoted};
+use crate::terminal::{self, Output, Styled};
 use crate::user_request::{self, UserRequest};
 
 /// Time after which the command says why the run has not started.
@@ -109,7 +110,7 @@ impl RunArgs {
     /// Says how many failed ticks a repair leaves out, and where they are.
     fn left_out(&self, repair: &Repair<'_>) -> Option<String> {
         let unlisted = EN.unlisted_ticks(repair.unlisted)?;
-        let history = format!("history {} --failed", quoted(&self.name));
+        let history = Invocation::new("history", &[&self.name]).with(["--failed"]);
         let history = self.cluster.command(&history);
         Some(format!("{unlisted}; list them: {history}"))
     }
@@ -174,7 +175,7 @@ pub async fn run(args: RunArgs) -> Result<(), Failure> {
         if repair.may_be_covered() && !args.confirm_repeat(repair.runs()).await? {
             let dismiss = args
                 .cluster
-                .command(&format!("dismiss {}", quoted(&args.name)));
+                .command(&Invocation::new("dismiss", &[&args.name]));
             return Err(Failure::No(anyhow!(
                 "nothing was run; --tick runs one tick; to clear the list: {dismiss}"
             )));
@@ -244,7 +245,7 @@ async fn await_result(
     };
     let history = args
         .cluster
-        .command(&format!("history {}", quoted(&args.name)));
+        .command(&Invocation::new("history", &[&args.name]));
     let advice = format!("The request stays, so do not repeat it. Its result: {history}");
     let why = match result {
         Err(_) => "the run has no result within the timeout".to_owned(),
@@ -268,7 +269,7 @@ async fn follow(
         tracker.zone = Some(format::local_zone());
     }
     let requested_at = Instant::now();
-    let doctor = args.cluster.command("doctor");
+    let doctor = args.cluster.doctor();
     let (_, id) = request.run().unwrap_or_default();
     let print = |text: &str| args.print(text);
     let mut seen = Progress::Waiting;

@@ -35,21 +35,12 @@ pub async fn run(args: SuspendWithReasonArgs) -> Result<(), Failure> {
     let request = user_request::suspend(args.names(), &person, reason.as_deref());
     cluster.request(&request).await?;
     await_leader(&cluster, &args, Action::Suspend).await?;
-    let names = if args.all {
-        "--all".to_owned()
-    } else {
-        let names: Vec<_> = args
-            .names
-            .iter()
-            .map(|name| terminal::quoted(name))
-            .collect();
-        names.join(" ")
-    };
+    let resume = args.names().invocation("resume");
     terminal::print(&format!(
         "{} suspended. Open runs continue. Ticks that are due meanwhile never run.\n\
-         To resume: {} {names}\n",
+         To resume: {}\n",
         args.subject(),
-        args.cluster.command("resume"),
+        args.cluster.command(&resume),
     ));
     if args.all && crate::model::app::may_have_unlisted_native(&cluster.resource().await?) {
         terminal::print(&format!("{}\n", cabloy_crds::texts::EN.not_watched));

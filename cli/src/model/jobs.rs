@@ -1,6 +1,7 @@
 //! Describes a single job and the requests for jobs, for the terminal and the dashboard. This module does no I/O.
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_report::{Job, JobState, Jobs};
 use cabloy_crds::native_requests::{JobAction, JobSelector};
 use cabloy_crds::queue_report::{JobData, JobDetails, MAX_JOB_DATA};
@@ -119,10 +120,10 @@ pub fn request_time(seen: Timestamp, now: Timestamp) -> Timestamp {
     seen.checked_add(fraction).unwrap_or(seen)
 }
 
-/// Returns the arguments with which the command makes this request.
-pub fn request_arguments(action: JobAction, jobs: &JobSelector) -> String {
-    let all = if jobs.id.is_none() { " --all" } else { "" };
-    format!("{} {}{all}", action.verb(), jobs.arguments())
+/// Returns the command that makes this request.
+pub fn request_invocation(action: JobAction, jobs: &JobSelector) -> Invocation {
+    jobs.invocation(action.verb())
+        .with(jobs.id.is_none().then_some("--all"))
 }
 
 /// Returns the names and values of what is known about a job, other than its error, stack and data.

@@ -1,6 +1,7 @@
 //! What a page offers to do. A user who may act gets a button, and any other one the command. No I/O.
 
 use askama::Template;
+use cabloy_crds::invocation::Invocation;
 
 use super::layout::Page;
 use super::widgets::query;
@@ -14,8 +15,13 @@ pub struct Action {
 }
 
 impl Action {
-    /// `fields` describe the request to its page, and `arguments` to the command.
-    pub fn new(page: &Page, label: &'static str, fields: &[(&str, &str)], arguments: &str) -> Self {
+    /// `fields` describe the request to its page, and `invocation` to the command.
+    pub fn new(
+        page: &Page,
+        label: &'static str,
+        fields: &[(&str, &str)],
+        invocation: &Invocation,
+    ) -> Self {
         let fields = fields
             .iter()
             .filter(|(_, value)| !value.is_empty())
@@ -23,7 +29,7 @@ impl Action {
         Self {
             label,
             link: format!("{}/ask{}", page.base, query(&fields.collect())),
-            command: page.cli.command(arguments),
+            command: page.cli.command(invocation),
         }
     }
 }

@@ -14,7 +14,7 @@ use super::action::{Action, Actions};
 use super::layout::Page;
 use super::widgets::query;
 use crate::model::jobs::{
-    actions_for, facts, remark_on_data, remark_on_stalls, request_arguments, selector_of, stack_of,
+    actions_for, facts, remark_on_data, remark_on_stalls, request_invocation, selector_of, stack_of,
 };
 
 /// Depth beyond which data is not indented further, so that the page stays small.
@@ -79,7 +79,7 @@ pub fn actions(page: &Page, jobs: &JobSelector, order: &[JobAction]) -> Actions 
                 .iter()
                 .map(|(name, value)| (name.as_str(), value.as_str())),
         );
-        Action::new(page, label, &fields, &request_arguments(*action, jobs))
+        Action::new(page, label, &fields, &request_invocation(*action, jobs))
     };
     Actions::new(page, order.iter().map(offer))
 }

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use askama::Template;
 use cabloy_crds::history::Row;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::task_id::TaskId;
 use cabloy_crds::texts::fill;
 use jiff::Timestamp;
@@ -18,7 +19,6 @@ use crate::cluster::logs::Entry;
 use crate::format::zone_name;
 use crate::model::app::App;
 use crate::model::run_log::{Coverage, Excerpt};
-use crate::terminal::quoted;
 
 /// Maximum number of lines on the page. The error is usually among the last ones.
 const MAX_LINES: usize = 500;
@@ -136,9 +136,9 @@ pub fn find<'a>(rows: &'a [Row], end: &str, tick: &str) -> Option<&'a Row> {
 /// Returns the request that repeats a run. A task that runs once per pod has none.
 fn repetition(page: &Page, app: &App, row: &Row) -> Option<Action> {
     let name = page.title.as_str();
-    let run = format!("run {}", quoted(name));
-    let offer = |fields: &[(&str, &str)], arguments: &str| {
-        Action::new(page, page.w.run_again, fields, arguments)
+    let run = Invocation::new("run", &[name]);
+    let offer = |fields: &[(&str, &str)], invocation: &Invocation| {
+        Action::new(page, page.w.run_again, fields, invocation)
     };
     Some(match (TaskId::parse(name), row.tick) {
         (TaskId::Startup(task), _) => {
@@ -155,12 +155,12 @@ fn repetition(page: &Page, app: &App, row: &Row) -> Option<Action> {
                 .any(|range| (range.first..=range.last).contains(&tick))
             {
                 let fields = [("do", "failed"), ("name", name), ("tick", &start)];
-                let arguments = format!("{run} --failed --tick {start}");
-                Action::new(page, page.w.run_failed_tick, &fields, &arguments)
+                let invocation = run.with(["--failed", "--tick", &start]);
+                Action::new(page, page.w.run_failed_tick, &fields, &invocation)
             } else {
                 offer(
                     &[("do", "tick"), ("name", name), ("tick", &start)],
-                    &format!("{run} --tick {start}"),
+                    &run.with(["--tick", &start]),
                 )
             }
         }

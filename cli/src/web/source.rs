@@ -8,6 +8,7 @@ use std::time::Duration;
 use cabloy_agent::native::queues::job_data;
 use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row};
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_report::Jobs;
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
@@ -24,10 +25,9 @@ use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
 use crate::format::local_zone;
 use crate::model::app::{self, App};
-use crate::model::jobs::request_arguments;
+use crate::model::jobs::request_invocation;
 use crate::model::run_log::Excerpt;
-use crate::terminal::quoted;
-use crate::user_request::{self, Names, ONE_TICK, UserRequest};
+use crate::user_request::{self, ONE_TICK, UserRequest};
 
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -364,14 +364,13 @@ impl Source {
             log.remarks.push(w.log_on_laptop.to_owned());
             return log;
         };
-        let tick = row.tick.map(|tick| format!(" --tick {tick:.0}"));
-        let failed = if row.result.is_failure() {
-            " --failed"
-        } else {
-            ""
-        };
-        let arguments = format!("logs {}{}{failed}", quoted(name), tick.unwrap_or_default());
-        log.command = Some(self.cli(app).command(&arguments));
+        let tick = row
+            .tick
+            .map(|tick| ["--tick".to_owned(), format!("{tick:.0}")]);
+        let logs = Invocation::new("logs", &[name])
+            .with(tick.into_iter().flatten())
+            .with(row.result.is_failure().then_some("--failed"));
+        log.command = Some(self.cli(app).command(&logs));
         if let Audience::Team { sees_logs: false } = audience {
             log.remarks.push(w.logs_are_off.to_owned());
             return log;
@@ -406,7 +405,7 @@ impl Source {
         cluster_args.namespace = Some(cluster.namespace);
         cluster_args.context = cluster.context;
         cluster_args.app = resource.metadata.name;
-        Ok(arguments(request).map(|arguments| cluster_args.command(&arguments)))
+        Ok(invocation(request).map(|invocation| cluster_args.command(&invocation)))
     }
 
     /// Carries out a request.
@@ -451,31 +450,24 @@ async fn resources_in(
     }
 }
 
-/// Returns the arguments with which the command makes a request of a page.
-fn arguments(request: &UserRequest) -> Option<String> {
-    let list = |names: &Names| match names {
-        Names::All => "--all".to_owned(),
-        Names::These(names) => names
-            .iter()
-            .map(|name| quoted(name))
-            .collect::<Vec<_>>()
-            .join(" "),
-    };
+/// Returns the command that makes a request of a page.
+fn invocation(request: &UserRequest) -> Option<Invocation> {
+    let run = |name: &str| Invocation::new("run", &[name]);
     Some(match request {
-        UserRequest::Suspend(names, _) => format!("suspend {}", list(names)),
-        UserRequest::Resume(names) => format!("resume {}", list(names)),
-        UserRequest::Add(Request::Trigger(name, _)) => format!("run {}", quoted(name)),
+        UserRequest::Suspend(names, _) => names.invocation("suspend"),
+        UserRequest::Resume(names) => names.invocation("resume"),
+        UserRequest::Add(Request::Trigger(name, _)) => run(name),
         UserRequest::Add(Request::Repair(name, Backfill { from, to, .. }))
             if to.duration_since(*from) <= ONE_TICK =>
         {
-            format!("run {} --failed --tick {from}", quoted(name))
+            run(name).with(["--failed", "--tick", &from.to_string()])
         }
-        UserRequest::Add(Request::Repair(name, _)) => format!("run {} --failed", quoted(name)),
-        UserRequest::Add(Request::Rerun(task, _)) => format!("run {}", TaskId::Startup(task)),
-        UserRequest::Add(Request::Cancel(name, _)) => format!("cancel {}", quoted(name)),
-        UserRequest::Add(Request::Dismiss(name, _)) => format!("dismiss {}", quoted(name)),
+        UserRequest::Add(Request::Repair(name, _)) => run(name).with(["--failed"]),
+        UserRequest::Add(Request::Rerun(task, _)) => run(&TaskId::Startup(task).to_string()),
+        UserRequest::Add(Request::Cancel(name, _)) => Invocation::new("cancel", &[name]),
+        UserRequest::Add(Request::Dismiss(name, _)) => Invocation::new("dismiss", &[name]),
         UserRequest::Add(Request::FailedJobs(request)) => {
-            request_arguments(request.action, &request.jobs)
+            request_invocation(request.action, &request.jobs)
         }
         UserRequest::Add(_) => return None,
     })

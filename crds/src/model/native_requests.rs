@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::names::MAX_PERSON;
+use crate::syntax::invocation::Invocation;
 use crate::syntax::is_default;
 use crate::syntax::job_pattern::JobPattern;
-use crate::syntax::shell::quoted;
 
 /// Name by which a suspension means all native schedules.
 pub const ALL_NATIVE: &str = "app/*";
@@ -58,29 +58,15 @@ impl JobSelector {
         self.id.is_some() || self.pattern.is_some()
     }
 
-    /// Returns the arguments with which a subcommand of `cabloy` selects these jobs.
-    #[must_use]
-    pub fn arguments(&self) -> String {
-        let Self {
-            queue,
-            tenant,
-            id,
-            pattern,
-        } = self;
-        let mut words = vec![quoted(queue)];
-        match id {
-            // The command would read it as an option.
-            Some(id) if id.starts_with('-') => words.push(format!("--job={}", quoted(id))),
-            Some(id) => words.push(quoted(id)),
-            None => {}
-        }
-        if let Some(tenant) = tenant {
-            words.push(format!("--tenant={}", quoted(tenant)));
-        }
-        if let Some(pattern) = pattern {
-            words.push(format!("--match={}", quoted(pattern.as_str())));
-        }
-        words.join(" ")
+    /// Returns a subcommand of `cabloy` for these jobs.
+    pub fn invocation(&self, subcommand: &str) -> Invocation {
+        let mut names = vec![self.queue.as_str()];
+        names.extend(self.id.as_deref());
+        let tenant = self.tenant.as_ref().map(|name| format!("--tenant={name}"));
+        let pattern = self.pattern.as_ref().map(JobPattern::as_str);
+        Invocation::new(subcommand, &names)
+            .with(tenant)
+            .with(pattern.map(|pattern| format!("--match={pattern}")))
     }
 }
 
@@ -389,10 +375,10 @@ mod tests {
                 id: Some(id.into()),
                 ..JobSelector::default()
             };
-            jobs.arguments()
+            jobs.invocation("retry").line("cabloy", &[])
         };
-        assert_eq!(arguments("V1-a"), "sync V1-a");
-        assert_eq!(arguments("-V1"), "sync --job=-V1");
+        assert_eq!(arguments("V1-a"), "cabloy retry sync V1-a");
+        assert_eq!(arguments("-V1"), "cabloy retry -- sync -V1");
     }
 
     #[test]

@@ -11,7 +11,8 @@ use super::failed_ticks::FailedTicks;
 use super::names::AGENT_CONTAINER;
 use super::object_names::ANNOTATE_OPTIONS;
 use super::task_id::{TaskId, is_native};
-use crate::syntax::shell::quoted;
+use crate::syntax::invocation::Invocation;
+use crate::syntax::shell::line;
 
 /// Action that solves a problem, or shows more about it. A `task` is a schedule, a shard or `startup/NAME`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -166,8 +167,7 @@ impl Remedy {
         if words.iter().any(|word| word.contains(char::is_control)) {
             return None;
         }
-        let words: Vec<_> = words.iter().map(|word| argument(word)).collect();
-        Some(words.join(" "))
+        Some(line(&words))
     }
 
     fn dev_line(&self) -> Option<String> {
@@ -259,19 +259,12 @@ impl Remedy {
 
 impl Shell {
     fn cabloy(&self, subcommand: &str, names: &[&str], options: &[&str]) -> Vec<String> {
-        let mut options = options.to_vec();
-        options.extend(["--namespace", &self.namespace]);
-        options.extend(self.connection.iter().map(String::as_str));
-        options.extend(["--app", &self.app]);
-
-        let mut words: Vec<_> = self.program.split(' ').chain([subcommand]).collect();
-        // The app chooses the names of queues and jobs. Only after `--` is `-n` no option.
-        if names.iter().any(|name| name.starts_with('-')) {
-            words.extend([&options, &["--"][..], names].concat());
-        } else {
-            words.extend([names, &options].concat());
-        }
-        words.into_iter().map(str::to_owned).collect()
+        let mut app = vec!["--namespace".to_owned(), self.namespace.clone()];
+        app.extend(self.connection.iter().cloned());
+        app.extend(["--app".to_owned(), self.app.clone()]);
+        Invocation::new(subcommand, names)
+            .with(options.iter().copied())
+            .words(self.program, &app)
     }
 
     fn on_job(&self, subcommand: &str, job: &JobName) -> Vec<String> {
@@ -294,13 +287,5 @@ impl Shell {
             .map(str::to_owned)
             .chain(self.connection.iter().cloned())
             .collect()
-    }
-}
-
-/// Quotes a word. In `--tenant=a b`, only the value gets quotes, so that people recognize the option.
-fn argument(word: &str) -> String {
-    match word.split_once('=') {
-        Some((name, value)) if quoted(name) == name => format!("{name}={}", quoted(value)),
-        _ => quoted(word),
     }
 }

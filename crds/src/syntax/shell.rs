@@ -20,6 +20,21 @@ pub fn quoted(word: &str) -> String {
     format!("'{escaped}'")
 }
 
+/// Returns the line from which a shell reads these words.
+#[must_use]
+pub fn line(words: &[String]) -> String {
+    let words: Vec<_> = words.iter().map(|word| argument(word)).collect();
+    words.join(" ")
+}
+
+/// Quotes a word. In `--tenant=a b`, only the value gets quotes, so that people recognize the option.
+fn argument(word: &str) -> String {
+    match word.split_once('=') {
+        Some((name, value)) if quoted(name) == name => format!("{name}={}", quoted(value)),
+        _ => quoted(word),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, ClusterArgs, queues};
 use crate::exit_code::Failure;
 use crate::leader_wait::{POLL_INTERVAL, warn_if_operator_is_down};
 use crate::model::jobs::{
-    obstacle_to_cancel, only_job, request_arguments, request_time, selector_of, time_of_state,
+    obstacle_to_cancel, only_job, request_invocation, request_time, selector_of, time_of_state,
 };
 use crate::terminal;
 use crate::user_request::UserRequest;
@@ -76,7 +76,7 @@ pub(super) async fn cancel(selector: JobSelector, args: &ClusterArgs) -> Result<
     } else {
         format!(
             "the request needs the operator and a leader; to check both: {}",
-            args.command("doctor")
+            args.doctor()
         )
     };
     Err(anyhow!("the job has not failed yet, and the request stays: {why}").into())
@@ -98,7 +98,7 @@ fn report(job: &Job, selector: &JobSelector, args: &ClusterArgs) -> Result<(), F
     if job.state != JobState::Failed {
         return Err(anyhow!("the job has completed before it stalled again").into());
     }
-    let command = |action| args.command(&request_arguments(action, selector));
+    let command = |action| args.command(&request_invocation(action, selector));
     terminal::print(&format!(
         "The job has failed, and starts no more.\nAfter a fix, retry it with: {}\n\
          Or remove it with: {}\n",

@@ -65,36 +65,38 @@ fn list(jobs: &JobSelector, failed: &FailedJobs, zone: &TimeZone, args: &Cluster
         let _ = writeln!(text, "{}", EN.explain_stalled);
     }
 
-    let command =
-        |verb: &str, options: &str| args.command(&format!("{verb} {}{options}", jobs.arguments()));
+    let command = |verb: &str, options: &[&str]| {
+        args.command(&jobs.invocation(verb).with(options.iter().copied()))
+    };
     if let Some(next) = failed.next {
         let _ = writeln!(
             text,
             "Older jobs: {}",
-            command("queues", &format!(" --failed --after {next}"))
+            command("queues", &["--failed", "--after", &next.to_string()])
         );
     }
     if jobs.pattern.is_some() {
-        let _ = writeln!(text, "Retry these with: {}", command("retry", " --all"));
-        let _ = writeln!(text, "Remove these with: {}", command("remove", " --all"));
+        let _ = writeln!(text, "Retry these with: {}", command("retry", &["--all"]));
+        let _ = writeln!(text, "Remove these with: {}", command("remove", &["--all"]));
         return text;
     }
     if let Some([first, _, ..]) = counts.as_ref().map(|counts| &counts.rows[..])
         && let Some(pattern) = &first.pattern
     {
-        let options = format!(" --failed --match={}", quoted(pattern.as_str()));
-        let _ = writeln!(text, "List one cause with: {}", command("queues", &options));
+        let cause = format!("--match={}", pattern.as_str());
+        let list = command("queues", &["--failed", &cause]);
+        let _ = writeln!(text, "List one cause with: {list}");
     }
-    let _ = writeln!(text, "Show one with: {} JOB", command("queues", ""));
+    let _ = writeln!(text, "Show one with: {} JOB", command("queues", &[]));
     let _ = writeln!(
         text,
         "Retry one, or --all, with: {} JOB",
-        command("retry", "")
+        command("retry", &[])
     );
     let _ = writeln!(
         text,
         "Remove one, or --all, with: {} JOB",
-        command("remove", "")
+        command("remove", &[])
     );
     text
 }

@@ -14,8 +14,8 @@ use crate::cluster::ClusterArgs;
 use crate::exit_code::Failure;
 use crate::format;
 use crate::model::jobs::{
-    actions_for, facts, only_job, remark_on_data, remark_on_stalls, request_arguments, selector_of,
-    stack_of, why_not_failed,
+    actions_for, facts, only_job, remark_on_data, remark_on_stalls, request_invocation,
+    selector_of, stack_of, why_not_failed,
 };
 use crate::terminal::{self, escaped, table};
 
@@ -115,7 +115,7 @@ fn details(
                 JobAction::Remove => EN.remove,
                 JobAction::Cancel => EN.cancel_job,
             };
-            let command = args.command(&request_arguments(*action, selector));
+            let command = args.command(&request_invocation(*action, selector));
             format!("{label} with: {}", escaped(&command))
         })
         .collect();

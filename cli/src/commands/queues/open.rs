@@ -44,7 +44,7 @@ pub(super) async fn show(context: &Context<'_>, selector: &JobSelector) -> Resul
     if context.report.queues.iter().any(|queue| queue.failed > 0) {
         let failed = context
             .args
-            .command(&format!("queues {} --failed", selector.arguments()));
+            .command(&selector.invocation("queues").with(["--failed"]));
         text.push(format!("List the failed jobs with: {failed}\n"));
     }
     text.print();
@@ -99,9 +99,9 @@ fn list(selector: &JobSelector, open: &Jobs, args: &ClusterArgs, now: Timestamp)
             row.remove(1);
         }
     }
-    let show = args.command(&format!("queues {} JOB", selector.arguments()));
+    let show = args.command(&selector.invocation("queues"));
     format!(
-        "\n{}:\n{}\nShow one with: {show}\n",
+        "\n{}:\n{}\nShow one with: {show} JOB\n",
         EN.open_jobs,
         terminal::table(&rows)
     )

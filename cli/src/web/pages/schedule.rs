@@ -1,6 +1,7 @@
 //! The page of one schedule.
 
 use askama::Template;
+use cabloy_crds::invocation::Invocation;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::schedule_state::Health;
 use cabloy_crds::task_id::is_native;
@@ -13,7 +14,6 @@ use crate::format::zone_name;
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::{Schedule, Settings};
-use crate::terminal::quoted;
 use crate::web::action::{Action, Actions};
 use crate::web::history::PastRuns;
 use crate::web::language::Words;
@@ -134,20 +134,20 @@ impl SchedulePage {
     fn command(&self, verb: &str) -> String {
         self.page
             .cli
-            .command(&format!("{verb} {}", quoted(&self.row.name)))
+            .command(&Invocation::new(verb, &[&self.row.name]))
     }
 }
 
 /// Returns what the page of a schedule offers. After a failure, a new run would leave the failed tick as it is.
 fn actions(page: &Page, view: &View<'_>, zone: &TimeZone) -> Actions {
     let w = page.w;
-    let name = quoted(view.name);
-    let offer = |label, verb: &str, arguments: String| {
+    let call = |subcommand| Invocation::new(subcommand, &[view.name]);
+    let offer = |label, verb: &str, invocation: Invocation| {
         Action::new(
             page,
             label,
             &[("do", verb), ("name", view.name)],
-            &arguments,
+            &invocation,
         )
     };
     let mut all = Vec::new();
@@ -155,10 +155,10 @@ fn actions(page: &Page, view: &View<'_>, zone: &TimeZone) -> Actions {
         all.push(offer(
             w.run_failed,
             "failed",
-            format!("run {name} --failed"),
+            call("run").with(["--failed"]),
         ));
     }
-    all.push(offer(w.run_now, "run", format!("run {name}")));
+    all.push(offer(w.run_now, "run", call("run")));
     let ticks = past_ticks(w, view.worst, zone);
     if let Some(tick) = ticks
         .iter()
@@ -167,13 +167,13 @@ fn actions(page: &Page, view: &View<'_>, zone: &TimeZone) -> Actions {
         all.push(offer(
             w.run_past_tick,
             "tick",
-            format!("run {name} --tick {}", tick.value),
+            call("run").with(["--tick", &tick.value.to_string()]),
         ));
     }
     all.push(if view.worst.evaluation.health == Health::Suspended {
-        offer(w.resume, "resume", format!("resume {name}"))
+        offer(w.resume, "resume", call("resume"))
     } else {
-        offer(w.suspend, "suspend", format!("suspend {name}"))
+        offer(w.suspend, "suspend", call("suspend"))
     });
     Actions::new(page, all)
 }
