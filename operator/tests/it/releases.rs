@@ -205,8 +205,15 @@ async fn ledger_opens(sample: &Sample, namespace: &str, config_maps: &Value) {
         .state_dir(state_dir.path())
         .start();
     let done_before = before.schedule("tick").unwrap()["done"].as_u64().unwrap();
+    // The stored results have texts of the app.
+    let token = agent_file(config_maps)["agentToken"].take();
+    let header = token
+        .as_str()
+        .map_or_default(|token| format!("Cabloy-Token: {token}\r\n"));
     let now = until("further ticks", SOON, async || {
-        let now = agent.status_json().await;
+        let answer = http::get_with_headers(agent.address(), "/status", &header).await;
+        let (_, body) = answer.map_err(|error| error.to_string())?;
+        let now: Value = serde_json::from_str(&body).unwrap();
         let done = named(&now["schedules"], "tick")["done"].as_u64();
         let has_ticked = pod.calls("/tick") >= 3 && done >= Some(done_before + 3);
         has_ticked
