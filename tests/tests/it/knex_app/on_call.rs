@@ -238,7 +238,8 @@ async fn with_the_team(stage: &Testbed) {
         let log = log(stage).await;
         let message: Option<Value> = log
             .lines()
-            .find(|line| line.contains("io.cabloy.notification") && line.contains("no ink"))
+            .find(|line| line.contains("io.cabloy.notification") && line.contains("run fails"))
+            .inspect(|line| assert!(!line.contains("no ink"), "the error is in {line}"))
             .map(|line| serde_json::from_str(line).unwrap());
         // The message can have other lines too.
         let link = message.and_then(|message| {
