@@ -53,7 +53,7 @@ impl Proxy {
         self.addr
     }
 
-    /// Returns the length of the longest chain of requests of which each was sent after the reply to the one before.
+    /// Returns the number of round trips in a row. Requests that are sent together count as one.
     pub fn round_trips(&self) -> u64 {
         self.trips.clients.load(Ordering::Relaxed) / 2
     }

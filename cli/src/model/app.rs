@@ -167,7 +167,7 @@ impl App {
             .is_some_and(|leader| leader.version.is_some())
     }
 
-    /// Returns the problem because of which no pod leads, so that no schedule of the resource can run.
+    /// Returns the problem that explains why no pod leads. Without a leader, no schedule of the resource can run.
     pub fn cause_of_outage(&self) -> Option<&Finding> {
         if self.leader_has_answered() {
             return None;

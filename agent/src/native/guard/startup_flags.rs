@@ -21,7 +21,7 @@ use crate::redis::dial::Connection;
 /// Time after which a step of the search ends, so that the pod's next heartbeat is not late.
 const MAX_STEP: Duration = Duration::from_millis(250);
 
-/// Longest pause after a search, for each `SCAN` that it took.
+/// A pause lasts as long as the search before it, but at most this time per `SCAN`.
 const PAUSE_PER_SCAN: Duration = Duration::from_secs(1);
 
 /// Phase of the app's start.

@@ -312,7 +312,8 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Adds the matches of one queue. Returns those in the millisecond of the cursor, of which some are listed already.
+    /// Adds the matches of one queue. Returns those in the cursor's millisecond, because an earlier page may have
+    /// listed them.
     async fn read(
         &self,
         mut connection: Connection,

@@ -124,7 +124,7 @@ fn cancellation(w: &Words, app: &App, name: &str) -> Result<Scope, Failure> {
     })
 }
 
-/// Returns the names of the selected schedules of which a shard has this property.
+/// Returns the names of the selected schedules that have a shard with this property.
 fn selected<'a>(
     app: &'a App,
     name: &str,

@@ -163,7 +163,7 @@ fn a_dismissal_clears_the_failures_that_a_person_has_seen_and_no_later_one() {
     );
 }
 
-/// Returns a schedule of which each second tick has failed, 40 times, and whose 32 listed ticks were repeated.
+/// Returns a schedule with 40 failed ticks, none next to another. The 32 listed ones have been repeated.
 fn repeated_after_an_overflow() -> ActiveSchedule {
     let mut active = active(every(1_000), 500);
     for ms in (1_000..80_000).step_by(2_000) {
