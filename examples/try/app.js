@@ -1,11 +1,11 @@
-// A sample app: it answers the calls of its schedules. Each third report fails.
+// A sample app: it answers the calls of its schedules. The first report fails, and then each third one.
 const http = require('http');
 
 let reports = 0;
 const routes = {
   '/migrate': () => 200,
   '/restock': () => 200,
-  '/report': () => (++reports % 3 === 0 ? 500 : 200),
+  '/report': () => (reports++ % 3 === 0 ? 500 : 200),
   '/clean-up': async () => {
     await new Promise(resolve => setTimeout(resolve, 3000));
     return 200;
@@ -14,6 +14,7 @@ const routes = {
 
 const server = http.createServer(async (request, response) => {
   const status = (await routes[request.url]?.()) ?? 404;
-  response.writeHead(status).end(status === 500 ? 'the printer has no paper' : 'done');
+  // `cabloy dev` would print the body of a success in a second line.
+  response.writeHead(status).end(status === 500 ? 'the printer has no paper' : '');
 });
 module.exports = server.listen(7012, '127.0.0.1');

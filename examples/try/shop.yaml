@@ -16,7 +16,7 @@ spec:
       target: {http: {path: /restock}}
     - name: report
       description: Prints the sales for the office
-      every: 20s
+      every: 10s
       target: {http: {path: /report}}
     - name: clean-up
       cron: "* * * * *"
