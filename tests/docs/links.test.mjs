@@ -54,6 +54,12 @@ test('the page that the alerts of the last release link to still exists', () => 
   assert.deepEqual(missing, []);
 });
 
+test('no page for users links into the internals', () => {
+  const forUsers = files('README*.md', 'docs/start', 'docs/guides', 'docs/operate', 'docs/reference');
+  const linking = forUsers.filter(page => /\](\(|: )\S*internals\//.test(prose(page)));
+  assert.deepEqual(linking, []);
+});
+
 const MANUAL = files('docs/*.md', ':!docs/*.zh-CN.md', ':!docs/README.md');
 
 /**
