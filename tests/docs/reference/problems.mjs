@@ -119,7 +119,7 @@ function wrap(text) {
 
 /** Returns the English entries. */
 export function problems() {
-  const entries = sections('Found only by the command', ({ severity, meaning, advice }) => {
+  const entries = sections('Found only by `cabloy`', ({ severity, meaning, advice }) => {
     const paths = captures(advice, PAGE_PATH);
     const linked = advice.replace(USUAL_WAIT, 'Wait.').replace(PAGE_PATH, (_, path) => link(path, paths));
     return `${wrap(`**${severity}.** ${meaning}`)}\n\n${wrap(linked)}`;
@@ -145,7 +145,7 @@ export function chineseProblems() {
   const shortAdvice = chineseTexts('advice');
   const unknown = Object.keys(LONGER_ADVICE).filter(name => !titles.has(name));
   assert.deepEqual(unknown, [], 'problems-chinese.mjs names kinds that do not exist');
-  const entries = sections('只有命令能发现的问题', ({ name, severity, advice }) => {
+  const entries = sections('只有 `cabloy` 能发现的问题', ({ name, severity, advice }) => {
     const text = LONGER_ADVICE[name] ?? shortAdvice.get(name);
     assert.ok(titles.has(name) && text, `${name} lacks its Chinese name or advice`);
     const paths = captures(advice, PAGE_PATH);
