@@ -1,25 +1,25 @@
-# A sample app without any code for the operator. It counts calls in the Redis server that the file REDIS_CONFIG names,
-# and logs each call.
+# A sample app without any code for the operator. It counts its calls in the Redis server REDIS_HOST, and logs each call.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: shop-code}
 data:
+  migrate.js: |
+    console.log('the sample has no tables to migrate');
   server.js: |
-    const http = require('http'), net = require('net'), fs = require('fs');
-    const redis = () => {
-      try { return JSON.parse(fs.readFileSync(process.env.REDIS_CONFIG, 'utf8')); } catch (_) { return null; }
-    };
+    const http = require('http'), net = require('net');
+    const host = process.env.REDIS_HOST ?? 'redis';
     const count = key => new Promise((resolve, reject) => {
-      const { host, port } = redis();
-      const socket = net.connect(port, host, () => socket.write(`INCR shop:${key}\r\n`));
-      socket.on('data', data => { socket.end(); resolve(`${host} ${data.toString().trim()}`); }).on('error', reject);
+      const socket = net.connect(6379, host, () => socket.write(`INCR shop:${key}\r\n`));
+      socket.on('data', data => { socket.end(); resolve(data.toString().slice(1).trim()); }).on('error', reject);
     });
     http.createServer(async (req, res) => {
       if (req.url === '/healthz') return res.end('ok');
-      const said = redis() ? await count(req.url.slice(1)).catch(error => error.code) : 'no Redis yet';
-      const tick = req.headers['ce-time'] || '';
-      console.log(`${process.env.HOSTNAME} ${req.method} ${req.url} ${tick} token=${req.headers['fencing-token']} -> ${said}`);
-      res.end('done');
+      try {
+        console.log(`${process.env.HOSTNAME} ${req.method} ${req.url}: call ${await count(req.url)} on the server ${host}`);
+        res.end();
+      } catch (error) {
+        res.writeHead(500).end(error.message);
+      }
     }).listen(7002);
     process.on('SIGTERM', () => process.exit(0));
 ---
@@ -36,7 +36,9 @@ spec:
         - name: app
           image: node:26-slim
           command: [node, /code/server.js]
-          env: [{name: REDIS_CONFIG, value: /etc/cabloy/boot/default.json}]
+          env:
+            # The operator writes this ConfigMap. It is optional, because the sample starts before its resource exists.
+            - {name: REDIS_HOST, valueFrom: {configMapKeyRef: {name: shop-redis-cache, key: host, optional: true}}}
           ports: [{containerPort: 7002}]
           readinessProbe: {httpGet: {path: /healthz, port: 7002}, periodSeconds: 1}
           volumeMounts: [{name: code, mountPath: /code}]
