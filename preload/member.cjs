@@ -24,6 +24,9 @@ const HOLD_INTERVAL_MS = 5;
 /** Time after sending a report for which its answer allows commands. The register waits twice as long. */
 const LEASE_MS = 5000;
 
+/** Maximum number of changed keys in one report. Redis serves nobody else while it records them. */
+const MAX_KEYS = 1000;
+
 /** Minimum time between two warnings about one server. */
 const WARNING_INTERVAL_MS = 10000;
 
@@ -113,6 +116,29 @@ class Member {
     for (const key of keys) this.deleted.add(key);
   }
 
+  /**
+   * Removes the keys for one report. A key that the app has deleted must be marked in the report that names it.
+   * @returns {{changed: Map<string, (string | Buffer)[]>, deleted: (string | Buffer)[]}}
+   */
+  takeKeys() {
+    const changed = new Map();
+    const deleted = [];
+    let room = MAX_KEYS;
+    for (const [client, all] of this.changed) {
+      const keys = [];
+      for (const key of all) {
+        if (keys.length === room) break;
+        keys.push(key);
+        all.delete(key);
+        if (this.deleted.delete(key)) deleted.push(key);
+      }
+      changed.set(client, keys);
+      room -= keys.length;
+      if (all.size === 0) this.changed.delete(client);
+    }
+    return { changed, deleted };
+  }
+
   /** @param {Twin} twin */
   remove(twin) {
     this.twins.delete(twin);
@@ -147,7 +173,8 @@ class Member {
     while (!this.switchover.hasEnded) {
       const isLast = this.isLeaving;
       const confirmed = this.confirmed;
-      await this.report(script, isLast ? 'leave' : 'report');
+      const outcome = await this.report(script, isLast ? 'leave' : 'report');
+      if (outcome === 'partial') continue;
       if (isLast) return this.close();
       if (this.confirmed !== confirmed || this.isLeaving) continue;
       await new Promise(resolve => {
@@ -159,27 +186,40 @@ class Member {
 
   /**
    * @param {string} script
-   * @param {'report' | 'leave'} step
+   * @param {'report' | 'leave'} lastStep
+   * @returns {Promise<'complete' | 'partial' | 'failed'>} After a partial report, further keys wait.
    */
-  async report(script, step) {
+  async report(script, lastStep) {
     const { register, to, prefixes } = this.switchover;
     this.twins.forEach(twin => twin.collectChanges());
-    const { changed, deleted } = this;
-    this.deleted = new Set();
-    this.changed = new Map();
-    const keys = [...changed].flatMap(([client, all]) => [client, all.size, ...all]);
+    const { changed, deleted } = this.takeKeys();
+    const keys = [...changed].flatMap(([client, all]) => [client, all.length, ...all]);
+    // An agent may commit as soon as this member has confirmed or left, so both wait for the last key.
+    const isComplete = this.changed.size === 0;
+    const step = isComplete ? lastStep : 'report';
+    const confirmed = isComplete ? this.confirmed : '';
     const sentAt = performance.now();
     let answer;
     try {
-      const args = [this.id, step, this.confirmed, JSON.stringify([...prefixes]), deleted.size, [...deleted], keys];
+      const args = [this.id, step, confirmed, JSON.stringify([...prefixes]), deleted.length, deleted, keys];
       answer = await this.control.eval(script, 3, registerKeys(register), ...args);
     } catch (error) {
       changed.forEach((all, client) => this.addChanged(client, all));
       this.addDeleted(deleted);
       this.warn(to, error);
       this.onJoined();
-      return this.flush();
+      this.flush();
+      return 'failed';
     }
+    this.follow(answer, sentAt);
+    return isComplete ? 'complete' : 'partial';
+  }
+
+  /**
+   * @param {string} answer The register's answer to a report.
+   * @param {number} sentAt
+   */
+  follow(answer, sentAt) {
     if (answer === 'committed') return this.switchover.end('all pods have switched');
     if (this.switchover.hasEnded || this.isLeaving) return;
 

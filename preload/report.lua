@@ -40,8 +40,10 @@ for i = 6, index - 1 do
   -- The user may lack the right to this key here.
   if redis.pcall('EXISTS', ARGV[i]) == 1 then
     redis.call('HSET', deleted, ARGV[i], 1)
-    redis.call('PEXPIRE', deleted, RETENTION_MS)
   end
+end
+if index > 6 then
+  redis.call('PEXPIRE', deleted, RETENTION_MS)
 end
 
 while index < #ARGV do
