@@ -36,9 +36,40 @@ const OPTIONS = {
 let leaderFile;
 let pausedUntil = 0;
 
+/**
+ * Connections to old servers, while claims use them. The ticks of all tenants may be due in the same second.
+ * @type {Map<string, {redis: any, claims: number}>}
+ */
+const connections = new Map();
+
 /** @param {import('./leader-file.cjs').LeaderFile} file */
 function useLeaderFile(file) {
   leaderFile = file;
+}
+
+/**
+ * @param {any} client Any client of the app.
+ * @param {object} options Those of the old server.
+ * @param {(oldServer: any) => Promise<boolean>} claim
+ */
+async function withOldServer(client, options, claim) {
+  const id = JSON.stringify(options);
+  let connection = connections.get(id);
+  if (!connection) {
+    // The command fails with the same error.
+    connection = { redis: duplicate(client, { ...options, ...OPTIONS }, () => {}), claims: 0 };
+    connections.set(id, connection);
+  }
+  connection.claims += 1;
+  try {
+    return await claim(connection.redis);
+  } finally {
+    connection.claims -= 1;
+    if (connection.claims === 0) {
+      connections.delete(id);
+      connection.redis.disconnect();
+    }
+  }
 }
 
 /** @type {(job: any) => number} */
@@ -82,7 +113,6 @@ async function isDuplicate(job, schedule) {
   // A job that is tried again has won its claim, maybe before it moved to this server.
   if (job.attemptsMade > 1 || job.attemptsStarted > 1 || job.stalledCounter > 0) return false;
 
-  let connection;
   try {
     const client = await redisOf(job.queue);
     const { host, port, name, db } = client.options;
@@ -90,18 +120,16 @@ async function isDuplicate(job, schedule) {
     const slot = slotOf(job);
     if (!Number.isFinite(slot)) return false;
     const key = `${move.data.jobs.prefix}:cabloy-agent:tick:${job.queue.name}:${schedule}:${slot}`;
-    // The command fails with the same error.
-    connection = duplicate(client, { ...leaderFile.optionsOf({ client: move.from }), ...OPTIONS }, () => {});
-    if (await isStale(connection, job)) return true;
-    // After a move, both jobs of a tick can reach one server with the same ID. Their timestamps tell them apart.
-    const keys = [key, `${key}:${job.id}`];
-    return (await connection.eval(CLAIM, keys.length, ...keys, ownServer, String(job.timestamp), CLAIM_TTL_MS)) === 0;
+    return await withOldServer(client, leaderFile.optionsOf({ client: move.from }), async oldServer => {
+      if (await isStale(oldServer, job)) return true;
+      // After a move, both jobs of a tick can reach one server with the same ID. Their timestamps tell them apart.
+      const keys = [key, `${key}:${job.id}`];
+      return (await oldServer.eval(CLAIM, keys.length, ...keys, ownServer, String(job.timestamp), CLAIM_TTL_MS)) === 0;
+    });
   } catch (error) {
     log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);
     pausedUntil = Date.now() + PAUSE_MS;
     return false;
-  } finally {
-    if (connection) connection.disconnect();
   }
 }
 
