@@ -6,6 +6,7 @@ const { giveUp, log } = require('./hooks.cjs');
 /**
  * Puts the first of these jobs that can run at the front of its queue, if that is empty or begins with the job ARGV[3].
  * Returns 1 if there is one, and the finished jobs. Otherwise adds the first job, and the active ones or a rate limit.
+ * LREM may read the whole list, so it begins at the nearer end, and skips jobs that are known to be elsewhere.
  */
 const PUT_FIRST = `local wait, prioritized, delayed, meta, active, limiter = unpack(KEYS)
 local finished = {}
@@ -22,14 +23,16 @@ for index = 4, #ARGV do
   local job = redis.call('HMGET', ARGV[1] .. id, 'name', 'finishedOn')
   if not job[1] or job[2] then
     table.insert(finished, id)
-  else
+  elseif redis.call('EXISTS', ARGV[1] .. id .. ':lock') == 0
+    and not redis.call('ZSCORE', ARGV[1] .. 'waiting-children', id) then
     local due = redis.call('ZSCORE', delayed, id)
     local isDue = due and math.floor(due / 4096) <= tonumber(ARGV[2])
     if isDue then
       redis.call('ZREM', delayed, id)
       redis.call('HSET', ARGV[1] .. id, 'delay', 0)
     end
-    if isDue or not due and (redis.call('ZREM', prioritized, id) == 1 or redis.call('LREM', wait, 1, id) == 1) then
+    local side = id == first and -1 or 1
+    if isDue or not due and (redis.call('ZREM', prioritized, id) == 1 or redis.call('LREM', wait, side, id) == 1) then
       redis.call('RPUSH', wait, id)
       return {1, finished}
     end
