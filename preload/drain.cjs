@@ -46,6 +46,7 @@ class Drain {
   poll() {
     const before = this.draining;
     this.draining = this.ending || isPodDraining();
+    if (this.startups) this.startups.isDraining = this.draining;
     for (const [response, request] of this.responses) {
       // Node.js 20 emits no event if the client of a pipelined request has left.
       if (!response.socket && request.socket && request.socket.destroyed) this.responses.delete(response);

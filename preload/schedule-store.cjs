@@ -51,6 +51,8 @@ const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', 
  * @property {string[]} [leftIn] Other queues that have the schedule.
  */
 
+/** @typedef {Map<string, Promise<string[]>>} Reads Replies that the schedules of one comparison share, by command. */
+
 /** @type {(error: unknown) => boolean} */
 const isRefused = error => /NOPERM|ACL|can't run this command/.test(String(error));
 
@@ -127,36 +129,33 @@ class ScheduleStore {
     return queues;
   }
 
-  /**
-   * @param {Stored} stored
-   * @param {Map<string, string[]>} queues Result of `queuesByTenant`.
-   * @param {Map<string, string[]>} lists Cache of the schedules of each queue.
-   * @returns {Promise<string[]>} The other queues that have this schedule.
-   */
-  async findLeftovers({ queue, key }, queues, lists) {
-    const others = (queues.get(tenantOf(queue.name)) || []).filter(name => name !== queue.name);
-    const unread = others.filter(name => !lists.has(name));
-    await Promise.all(
-      unread.map(async name => lists.set(name, await this.redis.zrange(`${this.root}${name}:repeat`, 0, -1))),
-    );
-    return others.filter(name => (lists.get(name) || []).includes(key));
+  /** @type {(reads: Reads, ...args: (string | number)[]) => Promise<string[]>} */
+  zrangeOnce(reads, ...args) {
+    const id = JSON.stringify(args);
+    const reply = reads.get(id) || this.redis.zrange(...args);
+    reads.set(id, reply);
+    return reply;
   }
 
   /**
-   * `sets` is a cache.
-   * @type {(schedule: Declared, tenant: string, sets: Map<unknown, string[][]>) => Promise<Observed>}
+   * @param {Stored} stored
+   * @param {Map<string, string[]>} queues Result of `queuesByTenant`.
+   * @param {Reads} reads
+   * @returns {Promise<string[]>} The other queues that have this schedule.
    */
-  async observe({ repeat, of }, tenant, sets) {
+  async findLeftovers({ queue, key }, queues, reads) {
+    const others = (queues.get(tenantOf(queue.name)) || []).filter(name => name !== queue.name);
+    const lists = await Promise.all(others.map(name => this.zrangeOnce(reads, `${this.root}${name}:repeat`, 0, -1)));
+    return others.filter((_, index) => lists[index].includes(key));
+  }
+
+  /** @type {(schedule: Declared, tenant: string, reads: Reads) => Promise<Observed>} */
+  async observe({ repeat, of }, tenant, reads) {
     const { queue, key, jobId, compare } = of(tenant);
-    const [ticks, delayed] =
-      sets.get(queue) ||
-      /** @type {string[][]} */ (
-        await Promise.all([
-          this.redis.zrange(queue.toKey('repeat'), 0, -1, 'WITHSCORES'),
-          this.redis.zrange(queue.toKey('delayed'), 0, MAX_DELAYED),
-        ])
-      );
-    sets.set(queue, [ticks, delayed]);
+    const [ticks, delayed] = await Promise.all([
+      this.zrangeOnce(reads, queue.toKey('repeat'), 0, -1, 'WITHSCORES'),
+      this.zrangeOnce(reads, queue.toKey('delayed'), 0, MAX_DELAYED),
+    ]);
     const state = await compare(ticks.filter((_, index) => index % 2 === 0));
     const tick = ticks[ticks.indexOf(key) + 1];
     if (state !== 'same' || delayed.includes(jobId(tick))) return { state };

@@ -11,6 +11,7 @@ const { isPodDraining } = require('./drain.cjs');
 const { attempt, log, messageOf, missing } = require('./hooks.cjs');
 const { CONFIRM_MS, nextStep } = require('./schedule-rules.cjs');
 const { isRefused, ScheduleStore } = require('./schedule-store.cjs');
+const { endsWithin, sideBySide } = require('./side-by-side.cjs');
 
 /** Interval between two comparisons while nothing changes. Tests set a shorter one. */
 const INTERVAL_MS = Number(process.env.CABLOY_RECONCILE_MS) || 60000;
@@ -27,6 +28,9 @@ const RETRY_MS = 10000;
 /** Time after which the lock of a dead process ends, and a slow tenant no longer delays the others. */
 const LOCK_MS = 15000;
 
+/** Maximum number of tenants that are compared at once, and of the schedules that each of them reads at once. */
+const AT_ONCE = { tenants: 50, schedules: 10 };
+
 /** Maximum number of schedules in each list of a report. */
 const MAX_REPORTED = 20;
 
@@ -39,6 +43,7 @@ const ALL = '*';
  *   import('./schedule-rules.cjs').Step}} Entry
  */
 
+/** @typedef {import('./schedule-store.cjs').Reads} Reads */
 /** @typedef {import('./agent.cjs').DesiredState} DesiredState */
 /** @typedef {Map<string, unknown>} Errors By the name of the schedule. */
 
@@ -106,7 +111,7 @@ class Schedules {
     this.store = undefined;
     /**
      * Queues by tenant, as they were after the last change of the releases.
-     * @type {Map<string, string[]> | undefined}
+     * @type {Promise<Map<string, string[]>> | undefined}
      */
     this.queues = undefined;
     /** @type {DesiredState} The state for which the last round has planned. */
@@ -174,11 +179,13 @@ class Schedules {
   /** @param {string | undefined} tenant Lets the framework write its schedules after all. */
   async runDeferred(tenant) {
     const load = this.deferred.get(tenant);
-    if (load)
-      await load().then(
-        () => this.deferred.delete(tenant),
-        error => log(`warning: the app cannot write its schedules: ${error}`),
-      );
+    if (!load) return;
+    // CabloyJS 4 has one startup for all tenants, and several of them may need it at once.
+    this.deferred.delete(tenant);
+    await load().catch(error => {
+      this.deferred.set(tenant, load);
+      log(`warning: the app cannot write its schedules: ${error}`);
+    });
   }
 
   /** @returns {object} Fields of the report for the agent. */
@@ -221,7 +228,7 @@ class Schedules {
       started,
     } = this.startups;
     if (!this.isInCharge()) {
-      for (const tenant of this.deferred.keys()) await this.runDeferred(tenant);
+      await sideBySide([...this.deferred.keys()], AT_ONCE.tenants, tenant => this.runDeferred(tenant));
       if (this.deferred.size > 0) throw new Error('the framework has not written them');
       return;
     }
@@ -250,7 +257,7 @@ class Schedules {
 
   /** @param {DesiredState} desired */
   async reconcileTenants(desired) {
-    const { adapter, started } = this.startups;
+    const { adapter, link, started } = this.startups;
     this.declared = this.declared || attempt('lost schedules', adapter.declared) || [];
     const wanted = this.declared.filter(({ name }) => !(desired.takenOver || []).includes(name));
     if (inputsOf(desired) !== inputsOf(this.desired)) {
@@ -260,12 +267,16 @@ class Schedules {
     }
 
     const hasLease = wanted.length > 0 ? await this.takeLeaseIfDue(wanted) : false;
-    for (const tenant of this.tenants.values()) {
+    const due = [...this.tenants.values()].filter(tenant => {
       const isRegularTurn = hasLease && started.has(tenant.name);
       const isDue = tenant.dueAt !== undefined && Date.now() >= tenant.dueAt;
-      if (tenant.isBusy || !(isRegularTurn || isDue)) continue;
-      await Promise.race([this.reconcile(tenant, wanted), sleep(LOCK_MS)]);
-    }
+      return !tenant.isBusy && (isRegularTurn || isDue);
+    });
+    await sideBySide(due, AT_ONCE.tenants, async tenant => {
+      // After a change, `wanted` may have a schedule that is taken over. The next round compares all tenants anyway.
+      if (!this.mayWrite() || inputsOf(link.desired) !== inputsOf(desired)) return;
+      await endsWithin(LOCK_MS, this.reconcile(tenant, wanted));
+    });
   }
 
   /** @type {(wanted: Declared[]) => Record<string, string> | undefined} The options are the same for all tenants. */
@@ -342,8 +353,10 @@ class Schedules {
 
     // The last holder of the lock may have written some of them.
     const writes = await this.plan(tenant, wanted, errors);
+    // A schedule may run when it is written, so the writes keep their order. Together they can outlast the lock.
     for (const [schedule, entry] of writes) {
-      if (!this.mayWrite()) continue;
+      const isRenewed = await this.openStore().lock(lock, LOCK_MS);
+      if (!isRenewed || !this.mayWrite()) break;
       await this.apply(tenant, schedule, entry).catch(error => errors.set(schedule.name, error));
     }
     await this.openStore().unlock(lock);
@@ -354,16 +367,20 @@ class Schedules {
    * @type {(tenant: Tenant, wanted: Declared[], errors: Errors) => Promise<[Declared, Entry][]>}
    */
   async plan(tenant, wanted, errors) {
-    const cache = { sets: new Map(), lists: new Map() };
-    /** @type {[Declared, Entry][]} */
-    const found = [];
-    for (const schedule of wanted) {
+    // A slow answer must not make a difference look as if it had lasted.
+    const readAt = Date.now();
+    /** @type {Reads} */
+    const reads = new Map();
+    /** @type {(schedule: Declared) => Promise<[Declared, Entry][]>} */
+    const observe = async schedule => {
       try {
-        found.push([schedule, await this.observe(tenant, schedule, cache)]);
+        return [[schedule, await this.observe(tenant, schedule, reads)]];
       } catch (error) {
         errors.set(schedule.name, error);
+        return [];
       }
-    }
+    };
+    const found = (await sideBySide(wanted, AT_ONCE.schedules, observe)).flat();
 
     const needsPeers = found.some(([, { state }]) => state !== 'same');
     const peers = needsPeers ? await this.openStore().peers() : { releases: [], revisions: [] };
@@ -376,7 +393,7 @@ class Schedules {
         isTenantEmpty,
         hasEnded: Boolean(endDate && new Date(endDate).getTime() <= Date.now()),
         immediately,
-        ageMs: Date.now() - entry.since,
+        ageMs: Math.max(0, readAt - entry.since),
         isSettled: tenant.settled.has(name),
       };
       entry.step = nextStep(facts, this.ownRelease(), peers);
@@ -390,15 +407,15 @@ class Schedules {
    * Compares one schedule with Redis.
    * @param {Tenant} tenant
    * @param {Declared} schedule
-   * @param {{sets: Map<string, any>, lists: Map<string, string[]>}} cache What this comparison has read already.
+   * @param {Reads} reads
    * @returns {Promise<Entry>}
    */
-  async observe(tenant, schedule, cache) {
+  async observe(tenant, schedule, reads) {
     const last = tenant.entries.get(schedule.name);
-    let observed = await this.openStore().observe(schedule, tenant.name, cache.sets);
+    let observed = await this.openStore().observe(schedule, tenant.name, reads);
     // Whoever moves a schedule removes it from this queue, so one that stays in place needs no further search.
     const isInPlace = observed.state === 'same' && last && last.state === 'same' && tenant.settled.has(schedule.name);
-    const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant.name), cache.lists);
+    const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant.name), reads);
     if (leftIn.length > 0) observed = { state: 'different', leftIn };
 
     const isSameDifference =
@@ -411,12 +428,18 @@ class Schedules {
     };
   }
 
-  /** @type {(stored: import('./schedule-store.cjs').Stored, lists: Map<string, string[]>) => Promise<string[]>} */
-  async findLeftovers(stored, lists) {
+  /** @type {(stored: import('./schedule-store.cjs').Stored, reads: Reads) => Promise<string[]>} */
+  async findLeftovers(stored, reads) {
     if (!stored.removeFrom) return [];
-    const queues = this.queues || (await this.openStore().queuesByTenant(this.startups.queueNames()));
-    this.queues = queues;
-    return this.openStore().findLeftovers(stored, queues, lists);
+    const store = this.openStore();
+    if (!this.queues) {
+      this.queues = store.queuesByTenant(this.startups.queueNames());
+      // Each tenant that waits for it gets the error, and the next one tries again.
+      this.queues.catch(() => {
+        this.queues = undefined;
+      });
+    }
+    return store.findLeftovers(stored, await this.queues, reads);
   }
 
   /** @type {(tenant: Tenant, schedule: Declared, entry: Entry) => Promise<void>} */

@@ -7,6 +7,7 @@ const { describeFailure } = require('./migrations.cjs');
 const { OwnJobs } = require('./own-jobs.cjs');
 const { runningStartup } = require('./running-startups.cjs');
 const { Schedules } = require('./schedules.cjs');
+const { endsWithin, sideBySide } = require('./side-by-side.cjs');
 const { collectQueueNames } = require('./workers.cjs');
 
 /** Interval between two searches for work. */
@@ -15,8 +16,17 @@ const INTERVAL_MS = 500;
 /** Minimum and maximum delay before a tenant is tried again. */
 const RETRY_MS = { first: 10000, last: 300000 };
 
+/**
+ * Number of tenants that start at once. Each may hold a connection to the database for a whole migration, and they
+ * share a pool with the jobs. Both frameworks give that pool five connections.
+ */
+const STARTS_AT_ONCE = 4;
+
 /** Timeout after which the start of one tenant no longer delays the others. */
 const START_TIMEOUT_MS = 30000;
+
+/** Maximum number of failed tenants in a report. The agent drops one that is too long. */
+const MAX_REPORTED = 100;
 
 /**
  * @typedef {object} Adapter What differs between the frameworks.
@@ -59,6 +69,10 @@ class Startups {
     this.skipped = new Map();
     /** @type {Map<string, {at: number, delay: number}>} */
     this.retries = new Map();
+    /** Number of calls of `start` that have not ended. */
+    this.openStarts = 0;
+    /** Whether the pod or this process shuts down. `Drain` sets it. */
+    this.isDraining = false;
     this.wasUp = false;
     this.wasReady = false;
     this.queueNames = collectQueueNames();
@@ -140,6 +154,12 @@ class Startups {
     return !tenant || this.awaited().includes(tenant);
   }
 
+  /** @returns {(string | undefined)[]} The failed tenants for which `blocks` holds, without a search for each. */
+  blockingTenants() {
+    if (this.failures.size === 0) return [];
+    return [...new Set([undefined, '', ...this.awaited()])].filter(tenant => this.failures.has(tenant));
+  }
+
   /** @returns {boolean} Whether the startups of the whole app are done. */
   isUp() {
     if (!this.wasUp && this.adapter.isUp()) {
@@ -177,7 +197,7 @@ class Startups {
     // A startup may wait for a job that it has added.
     if (!hasTicks && this.starting.size > 0) return false;
     const own = queue.split('||')[0];
-    return (hasTicks && !ready) || [...this.failures.keys()].some(tenant => tenant === own || this.blocks(tenant));
+    return (hasTicks && !ready) || this.failures.has(own) || this.blockingTenants().length > 0;
   }
 
   /**
@@ -204,16 +224,24 @@ class Startups {
     );
   }
 
+  /** @returns {object[]} The failures that keep the pod unready come first. An optional startup is named once. */
+  reportFailures() {
+    const blocking = new Set(this.blockingTenants());
+    const tenants = [...new Set([...blocking, ...this.failures.keys()])].slice(0, MAX_REPORTED);
+    const skipped = new Map([...this.skipped.values()].map(failure => [failure.startup, failure]));
+    return [
+      ...tenants.map(tenant => ({ ...this.failures.get(tenant), tenant, blocks: blocking.has(tenant) })),
+      ...[...skipped.values()].map(failure => ({ ...failure, blocks: false, optional: true })),
+    ];
+  }
+
   /** @returns {object} State of this process for the agent. */
   report() {
     return {
       app: this.adapter.name,
       started: this.hasStarted(),
       running: runningStartup(),
-      failures: [
-        ...[...this.failures].map(([tenant, failure]) => ({ ...failure, tenant, blocks: this.blocks(tenant) })),
-        ...[...this.skipped.values()].map(failure => ({ ...failure, blocks: false, optional: true })),
-      ],
+      failures: this.reportFailures(),
       closed: [...this.closed],
       workers: this.adapter.workers,
       queues: this.queueNames(),
@@ -245,17 +273,31 @@ class Startups {
     this.awaited()
       .filter(tenant => !this.retries.has(tenant))
       .forEach(tenant => this.postpone(tenant));
-    for (const tenant of new Set([...this.retries.keys(), ...tenants])) {
-      const retry = this.retries.get(tenant);
-      if (this.started.has(tenant) || this.starting.has(tenant) || (retry && Date.now() < retry.at)) continue;
-      await Promise.race([this.start(tenant), new Promise(resolve => setTimeout(resolve, START_TIMEOUT_MS).unref())]);
-    }
+    const due = [...new Set([...this.retries.keys(), ...tenants])].filter(tenant => this.isDue(tenant));
+
+    // A slow start ends the round, and keeps its place in later ones. So a slow database gets only one more at a time.
+    const limit = Math.max(1, STARTS_AT_ONCE - this.openStarts);
+    let hasTimedOut = false;
+    await sideBySide(due, limit, async tenant => {
+      // A shutdown waits for running startups, and these would overlap until the last tenant.
+      if (hasTimedOut || this.isDraining || !this.isDue(tenant)) return;
+      const hasEnded = await endsWithin(START_TIMEOUT_MS, this.start(tenant));
+      if (!hasEnded) hasTimedOut = true;
+    });
+  }
+
+  /** @type {(tenant: string) => boolean} */
+  isDue(tenant) {
+    if (this.started.has(tenant) || this.starting.has(tenant)) return false;
+    const retry = this.retries.get(tenant);
+    return !retry || Date.now() >= retry.at;
   }
 
   /** @param {string} tenant */
   async start(tenant) {
     if (missing.has('tenants')) return;
     this.postpone(tenant);
+    this.openStarts += 1;
     try {
       const hasStarted = await this.adapter.start(tenant);
       if (hasStarted) return;
@@ -263,6 +305,8 @@ class Startups {
       this.failures.delete(tenant);
     } catch (error) {
       if (!this.failures.has(tenant)) this.fail('a-instance', tenant, error);
+    } finally {
+      this.openStarts -= 1;
     }
   }
 

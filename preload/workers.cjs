@@ -50,13 +50,15 @@ async function isForOtherPod({ adapter, link, schedules }, job) {
   if (isSuspended(link.desired, job, name) || (link.desired.takenOver || []).includes(name)) return false;
   const last = foreignTicks.get(job.id);
   if (!last) setTimeout(id => foreignTicks.delete(id), REMEMBER_MS, job.id).unref();
-  const since = last && last.step !== 'requeue' ? last.since : Date.now();
   const store = schedules.openStore();
+  // The wait for an answer is no time in which the tick was seen unclaimed.
+  const readAt = Date.now();
   const peers = await store.peers();
-  const tick = { name, unclaimedMs: Date.now() - since };
+  const since = last && last.step !== 'requeue' ? last.since : Date.now();
+  const tick = { name, unclaimedMs: Math.max(0, readAt - since) };
   const step = isDeclared
     ? rolloutRunStep(
-        { ...tick, addedBy: await store.lastRollout(name), ageMs: Date.now() - job.timestamp },
+        { ...tick, addedBy: await store.lastRollout(name), ageMs: readAt - job.timestamp },
         schedules.ownRelease(),
         peers,
       )

@@ -24,6 +24,8 @@ export class World {
   /** Queues that pods have opened. */
   registry = [];
   changedAt = 0;
+  /** Each call that goes to Redis waits for this. */
+  roundTrip = () => {};
 
   constructor(tenants = ['']) {
     this.tenants = tenants;
@@ -60,6 +62,7 @@ export class World {
     for (const [name, run] of Object.entries(commands)) {
       client[name] = async (...args) => {
         this.commands += 1;
+        await this.roundTrip(name);
         return run(...args);
       };
     }
@@ -80,13 +83,17 @@ export class World {
       of: tenant => {
         const key = `${tenant}/${name}`;
         const compare = async () => {
+          await this.roundTrip('compare');
           if (this.errors.has(tenant)) throw this.errors.get(tenant);
           if (!this.stored.has(key)) return 'missing';
           return this.stored.get(key) === every ? 'same' : 'different';
         };
         return {
           queue, key, compare, options: every, jobId: () => 'job', validate: async () => {},
-          add: async () => this.write(key, every),
+          add: async () => {
+            await this.roundTrip('add');
+            this.write(key, every);
+          },
           runNow: async () => this.writes.push(`${key} now`),
           removeOthers: async () => this.stored.delete(key),
         };

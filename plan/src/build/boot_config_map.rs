@@ -30,7 +30,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 40] = scripts!(
+pub const PRELOAD: [(&str, &str); 41] = scripts!(
     "preload.cjs",
     "adoption.cjs",
     "agent.cjs",
@@ -61,6 +61,7 @@ pub const PRELOAD: [(&str, &str); 40] = scripts!(
     "schedule-rules.cjs",
     "schedule-store.cjs",
     "schedules.cjs",
+    "side-by-side.cjs",
     "startups.cjs",
     "stop-signals.cjs",
     "switchover.cjs",

@@ -323,6 +323,8 @@ data:
     the preload script
   schedules.cjs: |
     the preload script
+  side-by-side.cjs: |
+    the preload script
   startups.cjs: |
     the preload script
   stop-signals.cjs: |
