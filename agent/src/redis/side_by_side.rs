@@ -13,7 +13,17 @@ use super::dial::Connection;
 /// Maximum number of steps that wait for Redis. Their replies may arrive together, so each should be small.
 const MAX_STEPS: usize = 250;
 
-/// Runs `step` for each item, and yields the results in the order of the items. A dropped stream starts no more steps.
+/// Runs the steps, and yields their results in their order. A dropped stream starts no more steps.
+pub(crate) fn run<'a, Step>(
+    steps: impl IntoIterator<Item = Step, IntoIter: Send + 'a>,
+) -> BoxStream<'a, Step::Output>
+where
+    Step: Future<Output: Send> + Send + 'a,
+{
+    stream::iter(steps).buffered(MAX_STEPS).boxed()
+}
+
+/// Does [`run`] with one step for each item. Each step gets its own clone of the connection.
 pub(crate) fn each<'a, Item, Step, T>(
     connection: &Connection,
     items: impl IntoIterator<Item = Item, IntoIter: Send + 'a>,
@@ -24,10 +34,8 @@ where
     T: Send + 'a,
 {
     let connection = connection.clone();
-    stream::iter(items)
-        .map(move |item| step(connection.clone(), item))
-        .buffered(MAX_STEPS)
-        .boxed()
+    let items = items.into_iter();
+    run(items.map(move |item| step(connection.clone(), item)))
 }
 
 /// Collects the results of [`each`], up to the first error.

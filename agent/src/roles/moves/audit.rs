@@ -8,17 +8,14 @@ use std::collections::BTreeSet;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::names::DEFAULT_CONNECTION;
 use cabloy_crds::role_move::MovedData;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Mover;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
+use crate::redis::side_by_side;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::queue_keys::OpenQueues;
 use crate::roles::transfer::server::{Error, OpenServer, command};
-
-/// Number of keys that are read at the same time.
-const KEYS_AT_ONCE: usize = 200;
 
 /// Number of keys that keep a move open, after which the search ends.
 const MAX_FINDINGS: u64 = 1_000;
@@ -185,27 +182,21 @@ impl Mover {
                 if matches!(subject, Subject::Copies(..)) {
                     keys = self.keys_to_copy(from, keys).await?;
                 }
-                let classified: Vec<_> = stream::iter(keys)
-                    .map(|key| async move {
-                        let class = match subject {
-                            Subject::Jobs(root, version) => {
-                                classify_queue_key(from, root, version, &key).await
-                            }
-                            Subject::Copies(to, copied) => {
-                                classify_copied_key(from, to, copied, &key).await
-                            }
-                        };
-                        class.map(|class| (key, class))
-                    })
-                    .buffered(KEYS_AT_ONCE)
-                    .try_collect()
-                    .await?;
-                for (key, class) in classified {
-                    audit.add(&key, class);
+                let steps = side_by_side::run(keys.iter().map(|key| classify(from, subject, key)));
+                let classes = self.collect_with_lease(steps).await?;
+                for (key, class) in keys.iter().zip(classes) {
+                    audit.add(key, class);
                 }
             }
         }
         Ok(audit)
+    }
+}
+
+async fn classify(from: &OpenServer, subject: Subject<'_>, key: &[u8]) -> Result<KeyClass, Error> {
+    match subject {
+        Subject::Jobs(root, version) => classify_queue_key(from, root, version, key).await,
+        Subject::Copies(to, copied) => classify_copied_key(from, to, copied, key).await,
     }
 }
 

@@ -20,6 +20,9 @@ use crate::roles::transfer::checks::{Capacity, check_commands, check_receiver, w
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{AGENT_INFIX, millis};
 
+/// Maximum number of queues whose jobs travel together. Most tenants have only a few jobs.
+const QUEUES_PER_BATCH: usize = 100;
+
 /// Both servers, and the queues on the old one.
 pub(super) struct Route {
     from: OpenServer,
@@ -90,7 +93,7 @@ impl Mover {
         let capacity = Capacity::read(&to).await?;
         let mut needed = 0;
         if capacity.has_limit() {
-            needed = route.queues.size(&from, &queues).await?;
+            needed = self.needed_memory(&from, &route.queues, &queues).await?;
         }
         self.warn(capacity.check(needed)?);
         self.prepare(&to, &mut route.queues, &queues).await?;
@@ -121,12 +124,14 @@ impl Mover {
         let mut found = self.drain(route, &route.to, None).await?;
         found |= self.drain(route, &route.from, None).await?;
         for (index, (state, _)) in STATES.iter().enumerate() {
+            let filled: Vec<_> = queues
+                .iter()
+                .filter(|queue| queue.counts[index] > 0)
+                .collect();
             loop {
                 let mut moved_any = false;
-                for queue in queues.iter().filter(|queue| queue.counts[index] > 0) {
-                    moved_any |= self
-                        .drain(route, &route.from, Some((&queue.name, state)))
-                        .await?;
+                for group in filled.chunks(QUEUES_PER_BATCH) {
+                    moved_any |= self.drain(route, &route.from, Some((state, group))).await?;
                 }
                 found |= moved_any;
                 // Each pass frees another level of the flows. Their leaves then keep their places among other jobs.
@@ -140,15 +145,16 @@ impl Mover {
     }
 
     /// Delivers the jobs that are in transit on `source`, because an agent has ended during a batch. Then delivers
-    /// those in `state`, which names a queue and one of its [`STATES`]. Returns whether there were any.
+    /// those in `state`, which names one of the [`STATES`] and some queues. Returns whether there were any.
     async fn drain(
         &mut self,
         route: &Route,
         source: &OpenServer,
-        state: Option<(&str, &str)>,
+        state: Option<(&str, &[&Queue])>,
     ) -> Result<bool, Error> {
         let [moving, more] = route.hashes();
         let keys = [moving, more, self.key("mark")];
+        let mut drained = 0_usize;
         let mut skipped = 0_u64;
         let mut is_last = false;
         let mut found = false;
@@ -159,12 +165,15 @@ impl Mover {
             take.arg(&route.queues.root).arg(route.to.address());
             take.arg(self.spec.id)
                 .arg(route.marker.as_deref().unwrap_or_default());
-            if let Some((queue, state)) = state {
-                take.arg(queue).arg(state).arg(skipped);
-                take.arg(route.queues.version.native_key_infix(queue));
+            if let Some((state, queues)) = state {
+                take.arg(state).arg(drained).arg(skipped);
+                for Queue { name, .. } in queues {
+                    let native = route.queues.version.native_key_infix(name);
+                    take.arg((name, native.is_some(), native.unwrap_or_default()));
+                }
             }
             let (jobs, pieces): (Fields, _);
-            (skipped, is_last, jobs, pieces) = source.query(&take).await?;
+            (drained, skipped, is_last, jobs, pieces) = source.query(&take).await?;
             if let Some((field, _)) = jobs.first() {
                 // Each field begins with the address of the server for which its job was taken.
                 let address = field.split(|byte| *byte == b' ').next().unwrap_or_default();

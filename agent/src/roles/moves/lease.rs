@@ -6,6 +6,8 @@
 use std::time::Duration;
 
 use cabloy_crds::role_move::{MovedData, RoleMoveProgress};
+use futures::TryStreamExt as _;
+use futures::stream::BoxStream;
 use tokio::time::Instant;
 
 use super::{Mover, POLL_INTERVAL};
@@ -63,6 +65,20 @@ impl Mover {
     pub(super) async fn renew_lease(&mut self) -> Result<(), Error> {
         let (to, _) = self.lease.clone().ok_or(Error::LeaseTaken)?;
         self.hold_lease(&to, 0).await
+    }
+
+    /// Collects the results of many steps, which may together outlast the lease.
+    pub(super) async fn collect_with_lease<T>(
+        &mut self,
+        mut steps: BoxStream<'_, Result<T, Error>>,
+    ) -> Result<Vec<T>, Error> {
+        let mut results = Vec::new();
+        self.renew_lease().await?;
+        while let Some(result) = steps.try_next().await? {
+            results.push(result);
+            self.renew_lease().await?;
+        }
+        Ok(results)
     }
 
     /// Lets another agent continue at once.

@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use super::queues::Queues;
 use super::{Mover, Round};
 use crate::bullmq::events;
+use crate::redis::side_by_side;
 use crate::roles::foreign_keys::Arrival;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
@@ -220,18 +221,26 @@ impl Mover {
                 "their agents send heartbeats".to_owned(),
             )));
         }
-        for name in queues.finder.names() {
-            self.renew_lease().await?;
-            let stream = format!("{root}{name}:events");
-            let read = events::command(&stream, &since.to_string(), MAX_EVENTS);
-            let page: events::Page = if_allowed(from, &read).await?;
-            if page.events.iter().any(|event| event.kind == "active") {
-                let evidence = format!("one has started a job of queue {name}");
-                return Ok(Some(without_address(evidence)));
-            }
-        }
-        Ok(None)
+        let names = queues.finder.names();
+        let reads = side_by_side::run(
+            names
+                .iter()
+                .map(|name| has_started_job(from, format!("{root}{name}:events"), since)),
+        );
+        let starts = self.collect_with_lease(reads).await?;
+        let busy = names
+            .iter()
+            .zip(starts)
+            .find(|(_, has_started)| *has_started);
+        Ok(busy.map(|(name, _)| without_address(format!("one has started a job of queue {name}"))))
     }
+}
+
+/// Returns whether the events of a queue show the start of a job since that time.
+async fn has_started_job(server: &OpenServer, stream: String, since: u64) -> Result<bool, Error> {
+    let read = events::command(&stream, &since.to_string(), MAX_EVENTS);
+    let page: events::Page = if_allowed(server, &read).await?;
+    Ok(page.events.iter().any(|event| event.kind == "active"))
 }
 
 /// Adds a further doubt. A confirmation answers all of them, so the person must see each reason.

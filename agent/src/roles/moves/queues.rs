@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::enums::Framework;
 use futures::future::try_join_all;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Mover;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
+use crate::redis::side_by_side;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{RETENTION, millis};
 
@@ -27,9 +27,6 @@ pub(super) const STATES: [(&str, bool); 8] = [
     ("delayed", false),
     ("failed", false),
 ];
-
-/// Number of queues that are read at the same time.
-const QUEUES_AT_ONCE: usize = 50;
 
 /// Maximum number of a queue's repeatable jobs that the estimate of its native schedules reads.
 const MAX_SCHEDULES: usize = 1_000;
@@ -129,30 +126,43 @@ impl Queues {
         })
     }
 
-    /// Returns about how many bytes the jobs need on the new server.
-    pub(super) async fn size(&self, from: &OpenServer, queues: &[Queue]) -> Result<u64, Error> {
+    /// Returns about how many bytes the jobs of a queue need on the new server.
+    async fn size(&self, from: &OpenServer, queue: &Queue) -> Result<u64, Error> {
+        let Queue { name, counts, .. } = queue;
         let mut bytes = 0;
-        for Queue { name, counts, .. } in queues {
-            let states = STATES.iter().zip(counts).skip(1);
-            for ((state, is_list), count) in states.filter(|(_, count)| **count > 0) {
-                let sample = async |number: u64| {
-                    let index = (count - 1) * number / (SAMPLES - 1);
-                    let mut at = command(
-                        if *is_list { "LRANGE" } else { "ZRANGE" },
-                        self.key(name, state),
-                    );
-                    let ids: Vec<Vec<u8>> = from.query(at.arg(index).arg(index)).await?;
-                    let job = self.key(name, &String::from_utf8_lossy(&ids.concat()));
-                    let size = from.read(command("HSTRLEN", job).arg("data")).await?;
-                    Ok::<u64, Error>(size.unwrap_or_default())
-                };
-                let mut sizes = try_join_all((0..SAMPLES).map(sample)).await?;
-                // Use the median: one huge job must not make the move wait for memory that it does not need.
-                sizes.sort_unstable();
-                bytes += count * (sizes[sizes.len() / 2] + JOB_OVERHEAD);
-            }
+        let states = STATES.iter().zip(counts).skip(1);
+        for ((state, is_list), count) in states.filter(|(_, count)| **count > 0) {
+            let sample = async |number: u64| {
+                let index = (count - 1) * number / (SAMPLES - 1);
+                let mut at = command(
+                    if *is_list { "LRANGE" } else { "ZRANGE" },
+                    self.key(name, state),
+                );
+                let ids: Vec<Vec<u8>> = from.query(at.arg(index).arg(index)).await?;
+                let job = self.key(name, &String::from_utf8_lossy(&ids.concat()));
+                let size = from.read(command("HSTRLEN", job).arg("data")).await?;
+                Ok::<u64, Error>(size.unwrap_or_default())
+            };
+            let mut sizes = try_join_all((0..SAMPLES).map(sample)).await?;
+            // Use the median: one huge job must not make the move wait for memory that it does not need.
+            sizes.sort_unstable();
+            bytes += count * (sizes[sizes.len() / 2] + JOB_OVERHEAD);
         }
         Ok(bytes)
+    }
+
+    /// Runs `prepare.lua`. `memory` is the key that remembers the settings.
+    async fn prepare(&self, to: &OpenServer, queue: &Queue, memory: String) -> Result<(), Error> {
+        let mut call = script(
+            concat!(
+                include_str!("../../bullmq/paused.lua"),
+                include_str!("prepare.lua")
+            ),
+            &[memory],
+        );
+        call.arg(millis(RETENTION)).arg(self.major);
+        call.arg(self.key(&queue.name, ""));
+        to.query(call.arg(queue.counter).arg(&queue.settings)).await
     }
 }
 
@@ -170,11 +180,20 @@ impl Mover {
             is_last = from.with_address(queues.finder.step(&mut connection).await)?;
         }
         let queues = &*queues;
-        stream::iter(queues.finder.names().clone())
-            .map(|name| queues.read(from, name))
-            .buffered(QUEUES_AT_ONCE)
-            .try_collect()
-            .await
+        let names = queues.finder.names().iter();
+        let reads = side_by_side::run(names.map(|name| queues.read(from, name.clone())));
+        self.collect_with_lease(reads).await
+    }
+
+    /// Returns about how many bytes all jobs need on the new server.
+    pub(super) async fn needed_memory(
+        &mut self,
+        from: &OpenServer,
+        queues: &Queues,
+        found: &[Queue],
+    ) -> Result<u64, Error> {
+        let sizes = side_by_side::run(found.iter().map(|queue| queues.size(from, queue)));
+        Ok(self.collect_with_lease(sizes).await?.into_iter().sum())
     }
 
     /// Copies counters of new queues, and settings that have changed.
@@ -184,27 +203,18 @@ impl Mover {
         queues: &mut Queues,
         found: &[Queue],
     ) -> Result<(), Error> {
-        for Queue {
-            name,
-            counter,
-            settings,
-            ..
-        } in found
-        {
-            if queues.prepared.get(name) == Some(settings) {
-                continue;
-            }
-            self.renew_lease().await?;
-            let mut call = script(
-                concat!(
-                    include_str!("../../bullmq/paused.lua"),
-                    include_str!("prepare.lua")
-                ),
-                &[self.key(&format!("queue {name}"))],
-            );
-            call.arg(millis(RETENTION)).arg(queues.major);
-            call.arg(queues.key(name, "")).arg(counter).arg(settings);
-            to.query::<()>(&call).await?;
+        let changed: Vec<_> = found
+            .iter()
+            .filter(|queue| queues.prepared.get(&queue.name) != Some(&queue.settings))
+            .collect();
+        let memory = self.key("queue");
+        let steps = side_by_side::run(
+            changed
+                .iter()
+                .map(|queue| queues.prepare(to, queue, format!("{memory} {}", queue.name))),
+        );
+        self.collect_with_lease(steps).await?;
+        for Queue { name, settings, .. } in changed {
             queues.prepared.insert(name.clone(), settings.clone());
         }
         Ok(())

@@ -1,13 +1,14 @@
--- Takes the oldest jobs of one state out of a queue of BullMQ. Keeps them in a hash until another server has them. If
+-- Takes the oldest jobs of one state out of queues of BullMQ. Keeps them in a hash until another server has them. If
 -- earlier jobs are still there, returns those instead, so that jobs arrive in order.
--- Returns how many of the oldest jobs stay, whether there are no further ones, the fields of the hash with their values,
--- and the keys that the agent has to copy in pieces.
+-- Returns how many queues are drained, how many of the oldest jobs stay in the next one, whether there are no further
+-- jobs, the fields of the hash with their values, and the keys that the agent has to copy in pieces.
 --   KEYS  the hash, the hash for jobs that agents of release 0.1.0-alpha.2 would misread, the mark of the other server
---   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: queue, state,
---         number of jobs to skip, and text in the keys of the queue's native schedules
+--   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: state, numbers
+--         of queues and of jobs to skip, and for each queue its name, 1 if it can have native schedules, and the text
+--         in their keys
 local moving, moving_more, mark = unpack(KEYS)
-local root, address, move, token, queue, state, skipped, native = unpack(ARGV)
-skipped = tonumber(skipped or 0)
+local root, address, move, token, state, drained, skipped = unpack(ARGV, 1, 7)
+drained, skipped = tonumber(drained or 0), tonumber(skipped or 0)
 
 local taken, pieces = {}, {}
 local function hand_over(field, content, job)
@@ -27,8 +28,8 @@ for _, hash in ipairs({moving, moving_more}) do
     end
   end
 end
-if owed or not queue then
-  return {skipped, owed and 0 or 1, taken, pieces}
+if owed or not state then
+  return {drained, skipped, owed and 0 or 1, taken, pieces}
 elseif redis.call('GET', mark) == token then
   return redis.error_reply('NOQUEUE it is the same server as ' .. address)
 end
@@ -36,8 +37,8 @@ end
 redis.call('UNLINK', mark .. ':none')
 
 local PARTS = {':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'}
-local prefix = root .. queue .. ':'
-local source, now, spent = prefix .. state, clock(), 0
+local queue, native, prefix, source
+local now, spent = clock(), 0
 local is_list = state == 'wait' or state == 'paused' or state == 'active'
 
 local function is_native(member)
@@ -174,23 +175,39 @@ local function take_job(id, score)
   return true
 end
 
--- The oldest job is the last one of a list, and the first one of a sorted set.
-local MOST = 200
-local found = is_list and redis.call('LRANGE', source, -skipped - MOST, -skipped - 1)
-  or redis.call('ZRANGE', source, skipped, skipped + MOST - 1, 'WITHSCORES')
-local count = is_list and #found or #found / 2
-for i = 1, count do
-  if spent >= BUDGET then
-    return {skipped, 0, taken, pieces}
+local most = 200
+
+-- Returns whether the queue has no further jobs.
+local function take_from_queue()
+  -- The oldest job is the last one of a list, and the first one of a sorted set.
+  local found = is_list and redis.call('LRANGE', source, -skipped - most, -skipped - 1)
+    or redis.call('ZRANGE', source, skipped, skipped + most - 1, 'WITHSCORES')
+  local count = is_list and #found or #found / 2
+  for i = 1, count do
+    if spent >= BUDGET then
+      return false
+    end
+    local id, score = found[is_list and count + 1 - i or 2 * i - 1], not is_list and found[2 * i] or nil
+    if not (state == 'repeat' and take_repeatable or take_job)(id, score) then
+      skipped = skipped + 1
+    elseif is_list then
+      redis.call('LREM', source, -1, id)
+      spent = spent + skipped
+    else
+      redis.call('ZREM', source, id)
+    end
   end
-  local id, score = found[is_list and count + 1 - i or 2 * i - 1], not is_list and found[2 * i] or nil
-  if not (state == 'repeat' and take_repeatable or take_job)(id, score) then
-    skipped = skipped + 1
-  elseif is_list then
-    redis.call('LREM', source, -1, id)
-    spent = spent + skipped
-  else
-    redis.call('ZREM', source, id)
-  end
+  most = most - count
+  return most > 0
 end
-return {skipped, count < MOST and 1 or 0, taken, pieces}
+
+for at = 8 + 3 * drained, #ARGV, 3 do
+  queue, native = ARGV[at], ARGV[at + 1] == '1' and ARGV[at + 2]
+  prefix = root .. queue .. ':'
+  source = prefix .. state
+  if not take_from_queue() then
+    return {drained, skipped, 0, taken, pieces}
+  end
+  drained, skipped = drained + 1, 0
+end
+return {drained, skipped, 1, taken, pieces}

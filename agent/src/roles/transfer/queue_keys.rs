@@ -5,9 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use futures::TryStreamExt as _;
+
 use super::keys::{has_prefix, is_agents, printable};
 use super::server::{Error, OpenServer, command};
 use crate::bullmq::scan::Scan;
+use crate::redis::side_by_side;
 
 /// Maximum number of keys in one script.
 const BATCH: usize = 100;
@@ -63,6 +66,11 @@ pub(crate) async fn has_other_keys(
     }
 }
 
+async fn has_open_jobs(server: &OpenServer, queue: &[u8]) -> Result<bool, Error> {
+    let states = OPEN_STATES.map(|state| [queue, b":", state.as_bytes()].concat());
+    server.query(&command("EXISTS", &states[..])).await
+}
+
 /// Search for queues with open jobs. It goes in steps, so that its caller can keep a lease.
 #[derive(Default)]
 pub(crate) struct OpenQueues {
@@ -82,10 +90,11 @@ impl OpenQueues {
         keys.retain(|key| !has_prefix(key, prefixes));
         let mut queues = queues_of(server, &keys).await?;
         queues.retain(|queue| !queue.is_empty());
-        for queue in queues {
-            let states = OPEN_STATES.map(|state| [&queue, &b":"[..], state.as_bytes()].concat());
-            if server.query(&command("EXISTS", &states[..])).await? {
-                self.found.insert(printable(&queue));
+        let checks = side_by_side::run(queues.iter().map(|queue| has_open_jobs(server, queue)));
+        let are_open: Vec<bool> = checks.try_collect().await?;
+        for (queue, is_open) in queues.iter().zip(are_open) {
+            if is_open {
+                self.found.insert(printable(queue));
             }
             if self.found.len() == MAX_NAMED {
                 return Ok(true);

@@ -8,6 +8,7 @@ mod generic;
 mod native_results;
 mod plain_rollouts;
 mod property;
+mod tenants;
 mod ticks;
 mod wrong_edits;
 
