@@ -52,13 +52,34 @@ pub(super) async fn read(
     connection: &mut Connection,
     filter: &Filter,
 ) -> RedisResult<Option<Registered>> {
+    let Some((mut cursor, mut registered)) = read_page(connection, filter, 0).await? else {
+        return Ok(None);
+    };
+    while cursor != 0 {
+        let Some((next, page)) = read_page(connection, filter, cursor).await? else {
+            return Ok(None);
+        };
+        // Only the mark of the first page counts. A later one may belong to names that earlier pages have missed.
+        registered.names.extend(page.names);
+        cursor = next;
+    }
+    Ok(Some(registered))
+}
+
+/// Also returns the cursor of the next page, which is 0 after the last.
+async fn read_page(
+    connection: &mut Connection,
+    filter: &Filter,
+    cursor: u64,
+) -> RedisResult<Option<(u64, Registered)>> {
     let mut call = READ.key(key(&filter.root));
-    call.arg(filter.mark())
+    call.arg(cursor)
+        .arg(filter.mark())
         .arg(&filter.root)
         .arg(&filter.name_end)
         .arg(filter.suffixes);
-    let reply: Option<(bool, Vec<String>)> = call.invoke_async(connection).await?;
-    Ok(reply.map(|(is_scanned, names)| Registered { is_scanned, names }))
+    let reply: Option<(u64, bool, Vec<String>)> = call.invoke_async(connection).await?;
+    Ok(reply.map(|(next, is_scanned, names)| (next, Registered { is_scanned, names })))
 }
 
 /// Adds queues that a scan has found. `is_scanned` says that no other queue of this kind exists.

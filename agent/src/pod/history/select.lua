@@ -12,8 +12,9 @@ local wants_rows, since, slots, only_failed = ARGV[1] == 'rows', number(2), numb
 local period = math.max(1, number(3) - since)
 local max_rows, max_length, oldest, min_rows, min_end = number(6), number(7), number(8), number(9), number(10)
 
--- A script blocks all other clients. After this many rows, it leaves the remaining histories to the next call.
-local budget = 10000
+-- A script blocks all other clients. After this many rows, it leaves the remaining histories to the next call. A long
+-- row counts several times.
+local budget, ROW_BYTES = 3000, 2000
 local PAGE = 16
 
 -- Returns a field without the cost of parsing JSON. A message cannot imitate one, because its quotes are escaped.
@@ -28,8 +29,8 @@ local function read(rows, key, page, is_failure)
     for first = 0, max_length - 1, page do
         local texts = redis.call('LRANGE', key, first, math.min(first + page, max_length) - 1)
         local before = #rows
-        budget = budget - #texts
         for _, text in ipairs(texts) do
+            budget = budget - 1 - #text / ROW_BYTES
             local time = tonumber(string.match(text, '^%d+') or '')
             local result = time and time >= since and field(text, '"result":"')
             if result then
