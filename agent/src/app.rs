@@ -661,6 +661,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_flood_of_interim_responses_leaves_turns_to_other_tasks() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let app = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            assert!(std::io::Read::read(&mut stream, &mut [0; 16 * 1024]).unwrap() > 0);
+            let flood = "HTTP/1.1 102 Processing\r\n\r\n".repeat(200_000);
+            let answers = flood + "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
+            std::io::Write::write_all(&mut stream, answers.as_bytes()).unwrap();
+        });
+        let mut call = std::pin::pin!(called(port));
+        let mut turns = 0;
+        let outcome = std::future::poll_fn(|context| {
+            turns += 1;
+            call.as_mut().poll(context)
+        })
+        .await;
+        app.join().unwrap();
+        assert_eq!(outcome.kind, OutcomeKind::Done);
+        // These are 5 MB, and one read has at most 400 kB.
+        assert!(turns > 12, "{turns}");
+    }
+
+    #[tokio::test]
     async fn calls_reuse_a_connection_until_the_app_closes_it() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();

@@ -7,6 +7,7 @@ use super::body::Body;
 use super::connection_pool::AppConnection;
 use super::response_outcome::Response;
 use super::user_headers::HeaderError;
+use futures::FutureExt as _;
 use http::Request;
 use http::header::{self, HeaderValue};
 use http_body_util::{BodyExt, Full};
@@ -14,6 +15,7 @@ use hyper::body::{Body as _, Bytes};
 use std::error::Error as _;
 use std::io::ErrorKind;
 use tokio::net::TcpStream;
+use tokio::task::coop::consume_budget;
 
 /// Maximum size of a body that the app reads together with the head. The app may already process a larger request after
 /// reading only its head. Node.js reads 64 KiB at a time.
@@ -78,6 +80,9 @@ pub(super) async fn exchange(
         let zero = HeaderValue::from_static("0");
         request.headers_mut().insert(header::CONTENT_LENGTH, zero);
     }
+    // hyper skips responses such as `102 Processing` until Tokio's budget ends its turn, and only reads count against
+    // that. One read holds thousands of them, so a flood would stall the agent's only thread for seconds.
+    hyper::ext::on_informational(&mut request, |_| _ = consume_budget().now_or_never());
     let path = request.uri().to_string();
     let read_at_once = is_read_at_once(&request);
     let mut is_open = true;
