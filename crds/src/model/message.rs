@@ -260,14 +260,16 @@ impl Message {
     #[must_use]
     pub fn filtered(&self, limit: usize) -> Self {
         let filter = |text: &str, limit| ForeignText::<{ usize::MAX }>::with_limit(text, limit);
-        let own: usize = self
-            .parts()
-            .map(|part| match part {
-                Part::Words(words) => words.chars().count(),
-                Part::Quote(_) | Part::Time(_) => 0,
-            })
-            .sum();
-        let room = limit.saturating_sub(own).max(MIN_QUOTE);
+        let mut room = limit;
+        let mut quotes = Vec::new();
+        for part in self.parts() {
+            match part {
+                Part::Words(words) => room = room.saturating_sub(words.chars().count()),
+                Part::Quote(quote) => quotes.push(quote.chars().count()),
+                Part::Time(_) => {}
+            }
+        }
+        let room = fair_share(room, quotes).max(MIN_QUOTE);
         self.rewrite(
             |words| filter(words, limit).into(),
             |quote| filter(quote, room).into(),
@@ -392,6 +394,20 @@ impl Suggestion {
 }
 
 /// The text is ours.
+/// Returns the length to which texts must be cut so that all fit into `room`. Short ones leave their rest to long ones.
+fn fair_share(mut room: usize, mut lengths: Vec<usize>) -> usize {
+    lengths.sort_unstable();
+    let mut share = room;
+    for (index, length) in lengths.iter().enumerate() {
+        share = room / (lengths.len() - index);
+        if *length > share {
+            break;
+        }
+        room -= length;
+    }
+    share
+}
+
 impl From<String> for Message {
     fn from(text: String) -> Self {
         Self { text, markup: None }

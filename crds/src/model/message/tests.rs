@@ -144,3 +144,17 @@ fn a_sentence_without_usable_markup_is_wholly_the_apps() {
     let of_last_release = json!({"message": ERROR});
     assert_eq!(json!(read(of_last_release.clone())), of_last_release);
 }
+
+#[test]
+fn several_texts_of_the_app_share_the_limit() {
+    let message = |first: usize, second: usize| {
+        Message::quote("a ".repeat(first / 2)).quoting(&"b ".repeat(second / 2))
+    };
+    for (first, second) in [(400, 400), (10, 400), (400, 10)] {
+        let filtered = message(first, second).filtered(200);
+        let length = filtered.chars().count();
+        assert!((190..=200).contains(&length), "{length}: {filtered:?}");
+        assert_eq!(filtered.filtered(200), filtered);
+    }
+    assert_eq!(message(10, 180).filtered(200), message(10, 180));
+}
