@@ -36,6 +36,7 @@ use tokio::time::interval;
 
 use self::agent_files::{Laptop, Redis};
 use self::agents::{Agents, Shared};
+use self::app_state::LastBuild;
 use self::log::{Line, Log, whole_seconds};
 use self::session::Session;
 use self::signing_key::signing_key;
@@ -160,6 +161,7 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
     let listen = |kind| signal(kind).map_err(anyhow::Error::from);
     let mut interrupt = listen(SignalKind::interrupt())?;
     let mut terminate = listen(SignalKind::terminate())?;
+    let mut last_build = LastBuild::default();
     let mut poll = interval(POLL_INTERVAL);
     let mut reread = interval(READ_INTERVAL);
     loop {
@@ -174,9 +176,15 @@ pub async fn run(args: DevArgs) -> Result<(), Failure> {
                 let lines = log.new_lines(&status, session.file());
                 let lines = with_answers(lines, &mut log, agents.leader(), session.file()).await;
                 lines.iter().for_each(print);
-                let app = app_state::app(&session, &status, Timestamp::now());
-                log.new_states(&app.schedules).iter().for_each(print);
-                state.send_replace(app);
+                let now = Timestamp::now();
+                if last_build.is_current(&status, now) {
+                    state.send_modify(|app| app.read_at = now);
+                } else {
+                    let app = app_state::app(&session, &status, now);
+                    log.new_states(&app.schedules).iter().for_each(print);
+                    state.send_replace(app);
+                    last_build = LastBuild { agents: status, at: now };
+                }
             }
             _ = reread.tick(), if !is_stdin => {
                 // While an editor saves the file, it can be missing or incomplete. So two reads must be equal.

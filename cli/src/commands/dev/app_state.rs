@@ -5,13 +5,30 @@ use std::collections::BTreeMap;
 use cabloy_crds::CabloyCluster;
 use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
 use cabloy_crds::resource::{self, CabloyClusterStatus};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::log::{leads, startups};
 use super::session::Session;
 use crate::model::app::{self, App, AppState};
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
+
+/// Age at which the state is built again. Time alone can change it, for example to `Overdue`.
+const MAX_AGE: SignedDuration = SignedDuration::from_secs(5);
+
+/// What the state was last built from. A build validates each schedule, so it is too costly for each poll.
+#[derive(Debug, Default)]
+pub struct LastBuild {
+    pub agents: BTreeMap<String, AgentStatus>,
+    pub at: Timestamp,
+}
+
+impl LastBuild {
+    /// Returns whether another build can wait. An edit of the file shows in the reports of the agents.
+    pub fn is_current(&self, agents: &BTreeMap<String, AgentStatus>, now: Timestamp) -> bool {
+        self.agents == *agents && now.duration_since(self.at).abs() < MAX_AGE
+    }
+}
 
 /// Returns the state of the app, from what its agents report.
 pub fn app(session: &Session, agents: &BTreeMap<String, AgentStatus>, now: Timestamp) -> App {
@@ -81,5 +98,23 @@ fn pod(agent: &AgentStatus) -> Pod {
         fault: None,
         ip: None,
         last_exit: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_state_is_built_again_after_a_change_or_some_time() {
+        let agents = BTreeMap::from([("agent-1".to_owned(), AgentStatus::default())]);
+        let at = Timestamp::now();
+        let last = LastBuild {
+            agents: agents.clone(),
+            at,
+        };
+        assert!(last.is_current(&agents, at + MAX_AGE / 2));
+        assert!(!last.is_current(&agents, at + MAX_AGE));
+        assert!(!last.is_current(&BTreeMap::new(), at));
     }
 }
