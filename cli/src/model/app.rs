@@ -300,7 +300,7 @@ impl App {
                 from, to, copied, ..
             } = switchover;
             match switchover.pause_milliseconds {
-                Some(pause) => fill(texts.switched_over, &[&roles, to, &pause, copied]),
+                Some(pause) => fill(texts.switched_over, &[&roles, from, to, &pause, copied]),
                 None => fill(texts.switched_without_data, &[&roles, to, from]),
             }
         };

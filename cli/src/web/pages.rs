@@ -561,7 +561,7 @@ pub mod tests {
             "{html}"
         );
         assert!(
-            html.contains("auth switched to b in a pause of 93 ms"),
+            html.contains("auth switched from a to b in a pause of 93 ms"),
             "{html}"
         );
         assert!(

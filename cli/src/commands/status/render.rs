@@ -530,7 +530,7 @@ mod tests {
             .collect();
         assert_eq!(
             lines,
-            ["Role auth switched to b in a pause of 93 ms, with 12 copied keys"]
+            ["Role auth switched from a to b in a pause of 93 ms, with 12 copied keys"]
         );
     }
 
