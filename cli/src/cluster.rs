@@ -14,6 +14,7 @@ mod proxy_or_port_forward;
 pub mod queues;
 mod rights;
 mod services;
+mod several_apps;
 mod suspensions;
 
 use std::sync::{Arc, atomic::AtomicBool};
@@ -165,12 +166,7 @@ impl Cluster {
 
     /// Reads the resource that the user means.
     pub async fn resource(&self) -> Result<CabloyCluster, Failure> {
-        let apps = self
-            .apps()
-            .list(&ListParams::default())
-            .await
-            .map_err(failure)?
-            .items;
+        let apps = self.named_app_or_all().await?;
         let names: Vec<_> = apps.iter().map(kube::ResourceExt::name_any).collect();
         let namespace = &self.namespace;
         let mut found = apps.into_iter().filter(|stored| {
@@ -197,6 +193,21 @@ impl Cluster {
         }
     }
 
+    /// Reads only the app that the user has named, because commands poll it. The others explain an error.
+    async fn named_app_or_all(&self) -> Result<Vec<StoredCluster>, Failure> {
+        // A selector would refuse some other characters, and no app has them.
+        let is_in_name = |char: char| char.is_ascii_alphanumeric() || "-.".contains(char);
+        if let Some(app) = self.app.as_ref().filter(|app| app.chars().all(is_in_name)) {
+            let by_name = ListParams::default().fields(&format!("metadata.name={app}"));
+            let named = self.apps().list(&by_name).await.map_err(failure)?;
+            if !named.items.is_empty() {
+                return Ok(named.items);
+            }
+        }
+        let all = self.apps().list(&ListParams::default()).await;
+        Ok(all.map_err(failure)?.items)
+    }
+
     /// Returns the error for a namespace without an app.
     pub fn no_app(&self) -> Failure {
         Failure::Usage(format!(
@@ -217,6 +228,14 @@ impl Cluster {
     /// the Events of pods that do not work.
     pub async fn inspect(&self, resource: &CabloyCluster) -> Result<App, Failure> {
         let operator = self.operator_state().await;
+        self.inspect_with(resource, &operator).await
+    }
+
+    async fn inspect_with(
+        &self,
+        resource: &CabloyCluster,
+        operator: &Operator,
+    ) -> Result<App, Failure> {
         let pods = self.pods(&resource.name_any()).await?;
         let answers = self.agents(resource, &pods, MAX_AGENTS).await;
         let now = Timestamp::now();
@@ -229,7 +248,7 @@ impl Cluster {
             )
         });
         let events = read_pod_events(&self.client, suspects.collect()).await;
-        let mut app = self.app_of(resource, &pods, &events, answers, &operator);
+        let mut app = self.app_of(resource, &pods, &events, answers, operator);
         self.explain_redis_problems(&mut app).await;
         self.add_stalling_jobs(&mut app).await;
         Ok(app)

@@ -119,8 +119,8 @@ pub async fn run(args: DoctorArgs) -> Result<(), Failure> {
         } else {
             cluster.resources().await?
         };
-        for resource in &resources {
-            let app = cluster.in_namespace_of(resource).inspect(resource).await?;
+        let apps = cluster.inspect_all(&resources).await?;
+        for (resource, app) in resources.iter().zip(apps) {
             let conditions = resource
                 .status
                 .as_ref()

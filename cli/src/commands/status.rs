@@ -113,12 +113,7 @@ async fn read(cluster: &Cluster, args: &StatusArgs) -> Result<Report, Failure> {
     let mut apps = Vec::new();
     let mut text = Styled::default();
     let zone = format::local_zone();
-    for resource in &resources {
-        let mut cluster = cluster.clone();
-        if args.all_namespaces {
-            cluster = cluster.in_namespace_of(resource);
-        }
-        let mut app = cluster.inspect(resource).await?;
+    for mut app in cluster.inspect_all(&resources).await? {
         app.write_commands(&args.cluster.place(&app));
         if !apps.is_empty() {
             text.push("\n\n");

@@ -65,8 +65,7 @@ impl Found {
             // Many users may read only their own namespace.
             Err(failure) => self.lines.push(format!("operator unknown: {failure}\n")),
         }
-        for resource in cluster.resources().await? {
-            let app = cluster.inspect(&resource).await?;
+        for app in cluster.inspect_all(&cluster.resources().await?).await? {
             if !app.pods.is_empty() {
                 self.lines.push(versions::describe_agents(&app) + "\n");
             }
