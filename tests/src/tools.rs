@@ -17,11 +17,11 @@ use cabloy_testkit::programs::{Dependencies, INSTALL_MICROMAMBA, can_download, d
 /// Version of the downloaded Kubernetes, unless [`VERSION_VARIABLE`] names another.
 const DOWNLOADED_VERSION: &str = "1.34.3";
 
-/// Variable with another version of Kubernetes on conda-forge.
+/// Variable with another version of Kubernetes: one on conda-forge, or [`COMPILED_VERSION`].
 const VERSION_VARIABLE: &str = "CABLOY_KUBERNETES";
 
 /// Version of the compiled Kubernetes. `tests/kube/go.mod` must require the same version.
-const COMPILED_VERSION: &str = "v1.35.4";
+const COMPILED_VERSION: &str = "1.37.4";
 
 /// Compiled programs that are links to one multi-call binary.
 const COMPONENTS: [&str; 5] = [
@@ -191,7 +191,7 @@ fn installed(name: &str) -> Option<PathBuf> {
 
 /// Returns a program from one of these packages of conda-forge. Compiles it if it cannot be downloaded.
 fn fetch(name: &str, packages: &[&str]) -> Result<PathBuf> {
-    if can_download() {
+    if can_download() && kubernetes_version() != COMPILED_VERSION {
         match download(packages, Dependencies::Omit) {
             Ok(folder) => return Ok(folder.join(name)),
             // The compiled version is another one than the requested one.
@@ -291,7 +291,7 @@ fn compile_kubernetes() -> Result<PathBuf> {
         name: "kube",
         dir: &checkout().join("tests/kube"),
         ldflags: format!(
-            "{version}Version={COMPILED_VERSION} {version}Major=1 {version}Minor={minor}"
+            "{version}Version=v{COMPILED_VERSION} {version}Major=1 {version}Minor={minor}"
         ),
         inlines: false,
         packages: &[
