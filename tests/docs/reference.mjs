@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { read } from './manual.mjs';
 import { agentCommands, commands } from './reference/commands.mjs';
-import { conditions } from './reference/conditions.mjs';
 import { fields } from './reference/fields.mjs';
 import { chineseProblems, problems } from './reference/problems.mjs';
 
@@ -12,7 +11,6 @@ const GENERATED = /(<!-- Start of the output .*-->)[^]*(<!-- End of the output)/
 export const PAGES = {
   'docs/internals/agent.md': agentCommands,
   'docs/reference/commands.md': commands,
-  'docs/reference/conditions.md': conditions,
   'docs/reference/fields.md': fields,
   'docs/reference/problems.md': problems,
   'docs/reference/problems.zh-CN.md': chineseProblems,

@@ -392,7 +392,7 @@ for (const reason of ['RedisBusy', 'RedisCrowded', 'RedisEvicts', 'RedisFull', '
 
 // Each kind of problem. Another test keeps this table equal to the operator's. Its column "Not ready" has the next alert.
 
-const conditions = readFileSync(new URL('../../docs/reference/conditions.md', import.meta.url), 'utf8');
+const conditions = readFileSync(new URL('../../docs/reference/problems.md', import.meta.url), 'utf8');
 const warnings = conditions.split('\n').flatMap(row => row.split('|')[4]?.match(/(?<=`)\w+(?=`)/g) ?? []);
 const open = reason =>
   series('cabloy_operator_problems', { ...OPERATOR, resource: 'prod/shop', reason, severity: 'Warning' }, 1, 0, END);

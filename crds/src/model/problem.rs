@@ -861,7 +861,7 @@ mod tests {
 
     #[test]
     fn each_problem_is_documented_with_its_condition() {
-        let docs = include_str!("../../../docs/reference/conditions.md");
+        let docs = include_str!("../../../docs/reference/problems.md");
         for kind in ProblemKind::ALL {
             let row = format!("| `{}`", kind.condition().as_str());
             let row = docs.lines().find(|line| line.starts_with(&row));

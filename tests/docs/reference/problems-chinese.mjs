@@ -75,3 +75,19 @@ export const LONGER_ADVICE = {
   TickFailed: '请用 `cabloy logs NAME --failed` 查看日志并排除故障，再用 `cabloy run NAME --failed` 重新执行。',
   OperatorDown: '应用和任务照常运行，但修改和手动请求要等 operator 恢复，资源的状态也可能过时。请检查 operator 的 Pod 和日志。',
 };
+
+/**
+ * What each condition means when it is True.
+ * @type {Record<string, string>}
+ */
+export const CONDITIONS = {
+  Accepted: '资源有效。',
+  WorkloadsApplied: '所有工作负载都有了配置和 agent。',
+  RolledOut: '所有 Pod 都运行最新的修订版本，并且已就绪。',
+  DataMoved: '更换过服务器的角色，其数据已在新服务器上。',
+  StartupsDone: '所有启动任务都已完成。',
+  RedisHealthy: '锁服务器可用、配置安全，并且保留着数据。',
+  LeaderElected: '有一个 agent 担任 leader。',
+  AgentsHealthy: 'agent 有响应，文件齐全，并且能连上应用。',
+  SchedulesHealthy: '所有定时任务都没有问题。',
+};

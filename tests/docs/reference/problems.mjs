@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { ROOT, captures, prose, read } from '../manual.mjs';
+import { chineseConditions, conditions } from './conditions.mjs';
 import { LONGER_ADVICE } from './problems-chinese.mjs';
 
 /** @typedef {{ name: string, severity: string, meaning: string, advice: string }} Kind */
@@ -117,14 +118,14 @@ function wrap(text) {
   return lines.join('\n');
 }
 
-/** Returns the English entries. */
+/** Returns the English conditions and entries. */
 export function problems() {
   const entries = sections('Found only by `cabloy`', ({ severity, meaning, advice }) => {
     const paths = captures(advice, PAGE_PATH);
     const linked = advice.replace(USUAL_WAIT, 'Wait.').replace(PAGE_PATH, (_, path) => link(path, paths));
     return `${wrap(`**${severity}.** ${meaning}`)}\n\n${wrap(linked)}`;
   });
-  return `${ABOUT_WAITING}\n\n${entries}`;
+  return `${conditions()}\n\n${ABOUT_WAITING}\n\n${entries}`;
 }
 
 /**
@@ -139,7 +140,7 @@ function chineseTexts(name) {
   );
 }
 
-/** Returns the Chinese entries, with one sentence in each line. */
+/** Returns the Chinese conditions and entries, with one sentence in each line. */
 export function chineseProblems() {
   const titles = chineseTexts('reason');
   const shortAdvice = chineseTexts('advice');
@@ -154,5 +155,5 @@ export function chineseProblems() {
     if (links.length > 0) lines.push(`参见：${links.join('、\n')}。`);
     return `**${CHINESE_SEVERITIES[severity]}**：${titles.get(name)}。\n\n${lines.join('\n')}`;
   });
-  return `${CHINESE_ABOUT_WAITING}\n\n${entries}`;
+  return `${chineseConditions()}\n\n${CHINESE_ABOUT_WAITING}\n\n${entries}`;
 }

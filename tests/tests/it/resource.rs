@@ -111,7 +111,7 @@ async fn nightly_an_edited_role_reaches_agents_at_once_and_rolls_only_what_must(
     assert_eq!(names().await, pods);
 }
 
-/// Edits role `cache` three times, and checks the times that docs/reference/conditions.md states.
+/// Edits role `cache` three times, and checks the times that docs/reference/problems.md states.
 async fn assert_edits_arrive(stage: &Testbed) {
     // Kubelet updates files once a minute by itself. The fastest of several edits counts, because the machine may be
     // busy with other tests.
