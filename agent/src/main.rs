@@ -54,7 +54,7 @@ enum Command {
         #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
         boot_dir: PathBuf,
     },
-    /// Prints the data of a failed job as JSON. `cabloy queues QUEUE --failed ID` runs it
+    /// Prints the data of a job as JSON. `cabloy queues QUEUE ID` runs it
     Job {
         /// Name of the queue
         queue: String,

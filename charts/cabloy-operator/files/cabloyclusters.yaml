@@ -976,8 +976,8 @@ spec:
                           type: string
                         connections:
                           description: |-
-                            Names of connections that vote as independent masters. Only for role redlock. An odd number of three or more
-                            survives the loss of a minority. Default: one master, as `connection` or `host` names it.
+                            Names of connections that vote as separate lock servers. Only for role redlock. An odd number of three or more
+                            survives the loss of a minority. Default: one server, as `connection` or `host` names it.
                           items:
                             maxLength: 40
                             type: string
@@ -2422,7 +2422,7 @@ spec:
                 nullable: true
                 type: string
               redlockMove:
-                description: Move of the election to other masters of role `redlock`. Absent unless one is under way.
+                description: Move of the election to other lock servers. Absent unless one is under way.
                 nullable: true
                 properties:
                   from:

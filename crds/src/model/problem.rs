@@ -276,7 +276,7 @@ problems! {
         /// Rename what the message names. If it names a port, give the container another one, or remove the declaration
         /// if the container does not listen there.
         NameConflict: Error, Operator, Operator, ClusterNotReady, None;
-        /// The pods need a `ConfigMap`, but somebody else has created one with this name.
+        /// The pods need a `ConfigMap`, but one with this name exists that the operator has not created.
         ///
         /// Rename that `ConfigMap`, or the `CabloyCluster`.
         ConfigMapConflict: Error, Operator, Operator, ClusterNotReady, None;
@@ -447,23 +447,24 @@ problems! {
         /// Read the app's log for requests that failed, and retry the failed jobs. See
         /// `docs/reference/workloads.md#new-workloads`.
         StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
-        /// A pod runs a startup that the app itself declares, such as a migration by `fileVersion`. Or it waits for
-        /// the lock of that startup.
+        /// A pod runs an app startup, such as a migration by `fileVersion`. Or it waits for the lock of that app
+        /// startup.
         ///
         /// Wait, and do not restart the pod that runs it. See `docs/guides/migrations.md#migrate-with-fileversion`.
         NativeStartupRunning: Transient, App, Agent, ClusterNotReady, None,
             [Blocks, Progress, LikelyCause];
-        /// A ready pod runs the startups of another tenant, or waits for their lock. That tenant's requests may wait.
+        /// A ready pod runs the app startups of another tenant, or waits for their lock. That tenant's requests may
+        /// wait.
         ///
         /// Wait, and do not restart the pod that runs them. See `docs/guides/migrations.md#migrate-with-fileversion`.
         TenantStarting: Hint, App, Agent, None, None, [Progress];
-        /// A startup that the app itself declares has failed. The message says whether the pod is unready, takes no
-        /// jobs of a tenant, or works without that startup because of `app.optionalStartups`.
+        /// An app startup has failed. The message says whether the pod is unready, takes no jobs of a tenant, or works
+        /// without it because of `app.optionalStartups`.
         ///
-        /// Deploy a release in which the startup succeeds. If it is one of your own, and the app can work without it,
+        /// Deploy a release in which it succeeds. If it is one of your own, and the app can work without it,
         /// list it in `app.optionalStartups`. If the image is older than the database, deploy the newer image again, or
-        /// restore the database. See `docs/guides/native-schedules.md#startups-and-tenants` and
-        /// `docs/guides/native-schedules.md#let-a-startup-fail`.
+        /// restore the database. See `docs/guides/native-schedules.md#app-startups-and-tenants` and
+        /// `docs/guides/native-schedules.md#let-an-app-startup-fail`.
         NativeStartupFailed: Warning, App, Leader, WorkAtRisk, None, [Urgent];
     }
     RedisHealthy {
@@ -522,18 +523,18 @@ problems! {
         /// A lock server was restarted or emptied, and its data is not restored yet. It does not vote until then.
         ///
         /// Wait for the leader to restore it. A lock server with `appendonly yes` keeps its data over a restart. See
-        /// `docs/operate/backup.md#when-masters-lose-data`.
+        /// `docs/operate/backup.md#when-lock-servers-lose-data`.
         LostMemory: Warning, Redis, Agent, WorkAtRisk, None;
         /// Too many lock servers lost their data at once. Some runs around that time may have run twice.
         ///
         /// Check the work of the runs around that time. A lock server needs `appendonly yes` and `appendfsync always`
-        /// to keep its data over a restart. See `docs/operate/backup.md#when-masters-lose-data`.
+        /// to keep its data over a restart. See `docs/operate/backup.md#when-lock-servers-lose-data`.
         StateLost: Warning, Redis, Agent, WorkAtRisk, None;
         /// Most lock servers have lost their data, and some are unreachable. The election waits until all lock servers
         /// can be reached.
         ///
         /// Bring back the lock servers that the message names, or replace them in the resource. See
-        /// `docs/operate/backup.md#when-masters-lose-data`.
+        /// `docs/operate/backup.md#when-lock-servers-lose-data`.
         MastersMissing: Warning, Redis, Agent, WorkAtRisk, None, [Blocks];
         /// The leader has not been able to use the server of a role for a minute.
         ///
@@ -541,8 +542,8 @@ problems! {
         /// See `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
         /// `docs/guides/redis.md#test-a-server-from-a-pod`.
         RoleUnreachable: Warning, Redis, Leader, RoleUnreachable, Load;
-        /// A server may evict jobs, sessions or subscriptions. Its policy is not `noeviction`, and it has role `queue`,
-        /// `auth`, `io`, or `cache` of Vona.
+        /// A server may evict jobs, sessions or subscriptions. Its policy is not `noeviction`, and it has a role that
+        /// holds more than caches, rate limits or broadcasts.
         ///
         /// Set `maxmemory-policy noeviction`, and move a role that holds only caches to another server. `cabloy redis`
         /// prints the edit. See `docs/guides/scale-out.md#give-a-role-its-own-redis`.
@@ -693,8 +694,8 @@ problems! {
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;
         /// Jobs wait, and no worker has taken one for five minutes.
         ///
-        /// Start the workload that has the workers, or fix the startup of the queue's tenant. `cabloy queues` shows the
-        /// numbers.
+        /// Start the workload that has the workers, or fix the app startup of the queue's tenant. `cabloy queues` shows
+        /// the numbers.
         QueueStuck: Warning, App, Leader, WorkAtRisk, None;
         /// Jobs of a queue or their attempts fail, and none has succeeded for five minutes.
         ///
@@ -806,7 +807,7 @@ problems! {
         /// permissions of the Redis user. See `docs/reference/redis-acl.md` and
         /// `docs/reference/limits.md#raise-the-memory`.
         NotGuarded: Warning, Schedules, Leader, WorkAtRisk, None;
-        /// A part of the native schedules or startups is not watched. The status lacks them, because a limit is
+        /// Some native schedules or app startups are not watched. The status lacks them, because a limit is
         /// reached, or because another resource guards them. During a move of the queues, it also names a manual run
         /// that waits for a server that the leader cannot read.
         ///

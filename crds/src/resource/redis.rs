@@ -393,8 +393,8 @@ pub struct Role {
     /// Name of the connection. Default: the connection `default`.
     #[schemars(length(max = 40))]
     pub connection: Option<String>,
-    /// Names of connections that vote as independent masters. Only for role redlock. An odd number of three or more
-    /// survives the loss of a minority. Default: one master, as `connection` or `host` names it.
+    /// Names of connections that vote as separate lock servers. Only for role redlock. An odd number of three or more
+    /// survives the loss of a minority. Default: one server, as `connection` or `host` names it.
     #[schemars(length(min = 1, max = 9), inner(length(max = 40)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub connections: Option<Vec<String>>,

@@ -44,7 +44,7 @@ pub struct CabloyClusterStatus {
     pub schedule_summary: Option<String>,
     /// Step of an edit of Redis: Test, Switch, Move or Verify. Absent unless one is under way.
     pub redis_edit: Option<EditStep>,
-    /// Move of the election to other masters of role `redlock`. Absent unless one is under way.
+    /// Move of the election to other lock servers. Absent unless one is under way.
     pub redlock_move: Option<RedlockMoveStatus>,
     /// Moves of data to the new servers of other roles. Absent unless one is under way.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

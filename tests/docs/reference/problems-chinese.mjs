@@ -25,7 +25,7 @@ export const LONGER_ADVICE = {
   SecretRejected: '运行中的 Pod 仍在使用原来的内容。请在新 Pod 启动之前改正 Secret，或者让 Redis 接受它。',
   RoleUnreachable: `某个角色持续一分钟无法使用服务器。${NO_READY_POD}否则请检查主机、密码和网络策略。`,
   RedisEvicts:
-    '承担 `queue`、`auth`、`io` 或 Vona 的 `cache` 的服务器，策略不是 `noeviction`。请设置 `maxmemory-policy noeviction`，并迁走只存缓存的角色。' +
+    '服务器上有的角色不只保存缓存、限流计数或广播，而它的策略不是 `noeviction`。请设置 `maxmemory-policy noeviction`，并迁走只存缓存的角色。' +
     PRINTS_EDIT,
   RedisFull: `内存超过 \`maxmemory\` 的 80%，只淘汰缓存和限流数据的服务器除外。${LOAD_ENDS}请用 \`cabloy remove\` 删除失败的作业、少保留已结束的作业，或迁走最大的角色。${PRINTS_EDIT}`,
   RedisBusy: `10 分钟内的平均 CPU 超过单核的 70%。${LOAD_ENDS}脚本占大头时请迁走 \`queue\`，否则迁走只存缓存的角色。${PRINTS_EDIT}`,

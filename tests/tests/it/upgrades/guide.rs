@@ -85,7 +85,7 @@ impl<'a> User<'a> {
 
     /// Runs the first step, which must find this version and the registry. Then runs the steps with these headings.
     pub(super) async fn follow(&self, version: &str, headings: &[&str]) {
-        let script: String = ["1. Find your release"]
+        let script: String = ["1. Find your version"]
             .iter()
             .chain(headings)
             .map(|heading| commands(heading))
