@@ -153,11 +153,13 @@ impl App {
         )
     }
 
-    /// Returns the number of pods that serve, with or without the agent, and that of all pods.
+    /// Returns the number of pods that serve, with or without the agent, and that of all pods. Like a Deployment, it
+    /// leaves out terminating pods.
     pub fn ready_pods(&self) -> (usize, usize) {
-        let ready = self.pods.iter().filter(|pod| pod.ready).count();
+        let staying = self.pods.iter().filter(|pod| !pod.draining);
+        let ready = staying.clone().filter(|pod| pod.ready).count();
         let others = self.pods_without_agent;
-        (ready + others, self.pods.len() + others)
+        (ready + others, staying.count() + others)
     }
 
     /// Returns whether the leader itself has answered.

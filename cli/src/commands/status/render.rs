@@ -698,6 +698,17 @@ queue   [#####---------------] 25%   50000/200000   12s
     }
 
     #[test]
+    fn the_headline_counts_no_terminating_pod() {
+        let agents = std::collections::BTreeMap::new();
+        let pods = fixtures::pods();
+        let resource = shop(&json!({}));
+        let mut app = crate::model::app::app(&resource, Some(&pods), &agents, fixtures::now());
+        assert!(headline(&app).contains("  1 of 2 pods ready  "));
+        app.pods[0].draining = true;
+        assert!(headline(&app).contains("  0 of 1 pods ready  "));
+    }
+
+    #[test]
     fn the_headline_counts_the_pods_that_serve_without_the_agent() {
         let mut resource = shop(&json!({}));
         let workloads = json!([{ "kind": "Deployment", "name": "web", "state": "Applied",
