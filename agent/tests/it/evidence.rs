@@ -283,7 +283,8 @@ async fn a_master_that_is_too_distant_is_reported_with_its_round_trip_and_a_fix_
     let stage = Stage::new(0);
     let redis = cabloy_testkit::redis::Redis::start();
     let link =
-        crate::proxy::Proxy::start(redis.addr(), std::time::Duration::from_millis(200)).await;
+        cabloy_testkit::proxy::Proxy::start(redis.addr(), std::time::Duration::from_millis(200))
+            .await;
     let masters = json!([{"host": "127.0.0.1", "port": link.addr().port(), "db": 0}]);
     stage.files.edit(|file| {
         file["election"] = json!({"ttlMs": 1_000, "sets": [{"epoch": 0, "masters": masters}]});

@@ -6,13 +6,13 @@ use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::history::{History, Row, Verdict};
 use cabloy_crds::problem::ProblemKind;
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use crate::harness::{Agent, Answer, RARELY_MS, SOON, Stage, TTL_MS, leader, schedule, startup};
-use crate::proxy::Proxy;
 
 const FAILURES: &str = "cabloy:{prod/shop}:history:report:failures";
 const RUNS: &str = "cabloy:{prod/shop}:history:report:runs";

@@ -42,7 +42,6 @@ mod notifications;
 mod outdated_config;
 mod preload;
 mod probe;
-mod proxy;
 mod queues;
 mod recovery;
 mod redis_load;

@@ -8,7 +8,6 @@ use crate::election_harness::{
     Agent, LOCK, LONG, SOON, TTL, Terms, at, leader, masters, servers, start, start_with,
 };
 use crate::harness::{Stage, schedule};
-use crate::proxy::Proxy;
 use cabloy_agent::bullmq::version::BullMqVersion;
 use cabloy_agent::native::takeover::NativeSchedules;
 use cabloy_agent::redis::role_connections::RoleConnections;
@@ -20,6 +19,7 @@ use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_crds::agent_status::AgentStatus;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_testkit::port::free_port;
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Builder, Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::json;

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::json;
@@ -11,7 +12,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use crate::harness::Stage;
-use crate::proxy::Proxy;
 
 /// Returns the error of an edit that gives `role` this server. Role queue is on the stage's master.
 async fn test_edit(stage: &Stage, role: &str, server: SocketAddr) -> Option<String> {

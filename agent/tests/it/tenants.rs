@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use cabloy_crds::job_report::Jobs;
 use cabloy_crds::queue_report::{FailedJobs, QueueReport};
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use crate::harness::{Agent, SOON, Stage};
-use crate::proxy::Proxy;
 use crate::queues::{add_job, watching};
 
 /// Runs Lua for the queue `shop.<name>` of each tenant. It knows `root`, the start of the keys, and `tenant`.

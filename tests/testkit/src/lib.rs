@@ -17,6 +17,7 @@ pub mod pod;
 pub mod port;
 pub mod process;
 pub mod programs;
+pub mod proxy;
 pub mod redis;
 pub mod release;
 pub mod skip;

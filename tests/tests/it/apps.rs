@@ -31,6 +31,7 @@ mod private_names;
 mod repairs;
 mod startups;
 mod takeover;
+mod tenants;
 mod workloads;
 
 use anyhow::Result;

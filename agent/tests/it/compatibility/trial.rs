@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_status::{AgentStatus, Verdict};
 use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -14,7 +15,6 @@ use tokio::net::TcpSocket;
 
 use super::inputs::Input;
 use crate::harness::{Answer, SOON, Stage};
-use crate::proxy::Proxy;
 
 pub struct Version {
     pub programs: PathBuf,

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
 use serde_json::json;
 
 use super::{FRAMEWORKS, World, client, jobs, refused, reported};
 use crate::harness::{RARELY_MS, SOON};
-use crate::proxy::Proxy;
 use crate::targets::App;
 
 const QUEUE: &str = FRAMEWORKS[1].1;

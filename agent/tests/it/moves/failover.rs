@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use cabloy_testkit::wait;
 use serde_json::json;
 
 use super::{FRAMEWORKS, MANY, World, client, jobs};
 use crate::harness::{SOON, schedule};
-use crate::proxy::Proxy;
 use crate::targets::{App, queue_of};
 
 /// Makes `server` the replica of a new master with the same data. A failover gives it its place back.

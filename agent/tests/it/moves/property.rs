@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use cabloy_testkit::process::{child_command, spawn};
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Redis, Sentinels, Version};
 use cabloy_testkit::{npm, require, wait};
 use futures::{StreamExt as _, stream};
@@ -19,7 +20,6 @@ use tokio::time::timeout;
 
 use super::failover::demote;
 use super::{FRAMEWORKS, MANY, World, jobs, reported};
-use crate::proxy::Proxy;
 
 const SERVERS: [Version; 3] = [Version::V7_0, Version::V8, Version::Valkey9_1];
 

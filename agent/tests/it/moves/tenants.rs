@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 
 use super::{World, client, jobs};
-use crate::proxy::Proxy;
 
 fn queue(tenant: u32) -> String {
     format!("bull_shop:queue:t{tenant}||shop.queue.mail")

@@ -1,10 +1,12 @@
 //! A stable address for a changing server, like a Service or the primary endpoint of a managed Redis.
 
+use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
@@ -13,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 /// Listens until it is dropped.
+#[derive(Debug)]
 pub struct Proxy {
     addr: SocketAddr,
     target: Arc<Mutex<Vec<SocketAddr>>>,
@@ -21,7 +24,7 @@ pub struct Proxy {
 }
 
 /// Logical clocks of both sides. Data carries the clock of its sender, so requests that travel together count once.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Trips {
     clients: AtomicU64,
     server: AtomicU64,
@@ -29,9 +32,18 @@ struct Trips {
 
 impl Proxy {
     /// Starts a proxy that adds `latency` to each round trip.
+    ///
+    /// # Panics
+    /// No port is free.
     pub async fn start(target: SocketAddr, latency: Duration) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let addr = listener.local_addr().unwrap();
+        Self::try_start(target, latency)
+            .await
+            .unwrap_or_else(|error| panic!("proxy: {error}"))
+    }
+
+    async fn try_start(target: SocketAddr, latency: Duration) -> io::Result<Self> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let addr = listener.local_addr()?;
         let target = Arc::new(Mutex::new(vec![target]));
         let mut tasks = JoinSet::new();
         let trips = Arc::default();
@@ -41,19 +53,22 @@ impl Proxy {
             latency / 2,
             Arc::clone(&trips),
         ));
-        Self {
+        Ok(Self {
             addr,
             target,
             trips,
             _tasks: tasks,
-        }
+        })
     }
 
+    /// Returns the address on which it listens.
+    #[must_use]
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
     /// Returns the number of round trips in a row. Requests that are sent together count as one.
+    #[must_use]
     pub fn round_trips(&self) -> u64 {
         self.trips.clients.load(Ordering::Relaxed) / 2
     }
@@ -65,7 +80,7 @@ impl Proxy {
 
     /// Sends new connections to the targets in turn.
     pub fn balance(&self, targets: &[SocketAddr]) {
-        *self.target.lock().unwrap() = targets.to_vec();
+        *self.target.lock() = targets.to_vec();
     }
 }
 
@@ -77,9 +92,12 @@ async fn accept(
 ) {
     let mut connections = JoinSet::new();
     loop {
-        let (client, _) = listener.accept().await.unwrap();
-        target.lock().unwrap().rotate_left(1);
-        let target = *target.lock().unwrap().last().unwrap();
+        let accepted = listener.accept().await;
+        let (client, _) = accepted.unwrap_or_else(|error| panic!("proxy: {error}"));
+        target.lock().rotate_left(1);
+        let Some(target) = target.lock().last().copied() else {
+            continue;
+        };
         let trips = Arc::clone(&trips);
         connections.spawn(async move {
             let Ok(server) = TcpStream::connect(target).await else {
