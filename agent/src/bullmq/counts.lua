@@ -74,31 +74,48 @@ end
 local MAX_REASON = 1024
 local HOUR = 3600000
 
+-- Formatting a number is slow, so the commands that run for each queue get strings.
+local HOUR_AGO = whole(now - HOUR)
+local DUE_SCORE = '(' .. whole((now + 1) * 4096)
+
 -- A script blocks all other clients, so it starts no further queue after it has read this many bytes of events. Each
 -- queue may read as many, so that its counts do not depend on the others.
 local BUDGET = 1000000
 local spent_by_all = 0
 
+--- Returns the position just before an event. Redis before 6.2 has no exclusive ranges.
+local function before(position)
+  local time, sequence = string.match(position, '^(%d+)-(%d+)$')
+  if sequence == '0' then return whole(time - 1) end
+  return time .. '-' .. whole(sequence - 1)
+end
+
+local function time_of(event)
+  return tonumber(string.match(event[1], '^%d+'))
+end
+
 --- Returns the last events of the past hour, the newest first, and whether these are all. Nil: they may not be read.
 local function read_events(root)
   local all, last, spent = {}, '+', 0
   -- Redis copies each event into the script, and one may have many megabytes. So it reads few at a time.
-  for _ = 1, 12 do
-    local events = redis.pcall('XREVRANGE', root .. 'events', last, whole(now - HOUR), 'COUNT', 5)
+  for _ = 1, 10 do
+    local events = redis.pcall('XREVRANGE', root .. 'events', last, HOUR_AGO, 'COUNT', '5')
     if events.err then return nil end
-    for _, event in ipairs(events) do
-      if event[1] ~= last then
-        local fields = {at = tonumber(string.match(event[1], '^%d+'))}
-        for index = 1, #event[2], 2 do
-          fields[event[2][index]] = event[2][index + 1]
-          spent, spent_by_all = spent + #event[2][index + 1], spent_by_all + #event[2][index + 1]
-        end
-        all[#all + 1] = fields
+    local bytes = 0
+    for rank = 1, #events do
+      local texts = events[rank][2]
+      -- The position comes first. A table that has the usual fields need not grow.
+      local event = {events[rank][1], event = false, jobId = false, prev = false}
+      for index = 1, #texts, 2 do
+        event[texts[index]] = texts[index + 1]
+        bytes = bytes + #texts[index + 1]
       end
+      all[#all + 1] = event
     end
+    spent, spent_by_all = spent + bytes, spent_by_all + bytes
     if #events < 5 then return all, true end
     if spent > BUDGET then break end
-    last = events[#events][1]
+    last = before(events[#events][1])
   end
   return all, false
 end
@@ -115,19 +132,19 @@ end
 local function failures_in_events(root, events)
   local seen, attempts, is_decided = {failures = 0, isFailing = false}, 0, false
   for index, event in ipairs(events) do
-    local before = events[index + 1] or {}
-    local is_new = before.event == 'added' and before.jobId == event.jobId
+    local previous = events[index + 1]
+    local is_new = previous and previous.event == 'added' and previous.jobId == event.jobId
     -- Without a backoff, a job waits again at once.
     local is_attempt = event.event == 'delayed' and not is_new
       or event.event == 'waiting' and (event.prev == 'active' or event.prev == 'failed')
     if event.event == 'failed' then
       seen.failures = seen.failures + 1
-      seen.last = seen.last or {at = event.at, reason = event.failedReason}
+      seen.last = seen.last or {at = time_of(event), reason = event.failedReason}
       seen.isFailing, is_decided = seen.isFailing or not is_decided, true
     elseif event.event == 'completed' or (event.event == 'removed' and event.last) then
       is_decided = true
     elseif is_attempt and event.jobId and not is_decided then
-      local failure = failed_attempt(root, event.jobId, event.at)
+      local failure = failed_attempt(root, event.jobId, time_of(event))
       seen.last = seen.last or failure
       -- One failed attempt is what a backoff is for.
       attempts = attempts + (failure and failure.attempts or 0)
@@ -185,7 +202,7 @@ local function add_failures(queue, root, reads_events, has_events)
   end
   local seen = events and failures_in_events(root, events) or failures_in_delayed_jobs(root)
   if queue.failedLastHour > 0 and seen.failures <= queue.failedLastHour then
-    local job = read({}, 'ZRANGE', root .. 'failed', -1, -1, 'WITHSCORES')
+    local job = read({}, 'ZRANGE', root .. 'failed', '-1', '-1', 'WITHSCORES')
     local is_attempt_newer = seen.last and seen.last.attempts and seen.last.at > tonumber(job[2])
     if not is_attempt_newer then
       seen.last = {at = tonumber(job[2]), reason = read(false, 'HGET', root .. job[1], 'failedReason')}
@@ -220,7 +237,7 @@ local function count(root, reads_events)
         local jobs, id = read(0, 'LLEN', root .. list), nil
         -- Workers take from the end. Before version 5, a marker there wakes them for delayed jobs.
         -- Jobs with a priority or `lifo` pass it.
-        for _, member in ipairs(jobs > 0 and read({}, 'LRANGE', root .. list, -200, -1) or {}) do
+        for _, member in ipairs(jobs > 0 and read({}, 'LRANGE', root .. list, '-200', '-1') or {}) do
             if member == '0' or string.sub(member, 1, 2) == '0:' then
                 jobs = jobs - 1
             else
@@ -231,13 +248,13 @@ local function count(root, reads_events)
             add(jobs, id, read_next(queue, root, id))
         end
     end
-    local first = read({}, 'ZRANGE', root .. 'prioritized', 0, 0)[1]
+    local first = read({}, 'ZRANGE', root .. 'prioritized', '0', '0')[1]
     if first then
         add(read(0, 'ZCARD', root .. 'prioritized'), first, read_next(queue, root, first))
     end
     -- Without a worker, due jobs stay here. A score is the time in ms times 4096, plus a counter.
     queue.delayed = read(0, 'ZCARD', root .. 'delayed')
-    local due = queue.delayed > 0 and read(0, 'ZCOUNT', root .. 'delayed', '-inf', '(' .. whole((now + 1) * 4096)) or 0
+    local due = queue.delayed > 0 and read(0, 'ZCOUNT', root .. 'delayed', '-inf', DUE_SCORE) or 0
     if due > 0 then
         local job = read({}, 'ZRANGE', root .. 'delayed', 0, 0, 'WITHSCORES')
         queue.delayed = queue.delayed - due
@@ -260,7 +277,7 @@ local function count(root, reads_events)
     queue.waitingChildren = read(0, 'ZCARD', root .. 'waiting-children')
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
-    queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', whole(now - HOUR), '+inf') or 0
+    queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', HOUR_AGO, '+inf') or 0
     add_failures(queue, root, reads_events, has_events)
     return cjson.encode(queue)
 end
