@@ -6,6 +6,7 @@
 //! A request covers the jobs up to the newest listed one. So a list first fixes that time, and counts no later job.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use cabloy_crds::foreign_text::ForeignText;
@@ -55,6 +56,7 @@ struct FailedSet {
     number: usize,
     root: String,
     size: u64,
+    newest: i64,
     oldest: Option<i64>,
     /// Number of jobs that failed no later than the cursor, and of those in its millisecond.
     up_to_cursor: u64,
@@ -194,10 +196,13 @@ async fn failed_sets(
     let until = newest.iter().flatten().copied().max().unwrap_or_default();
     let cursor = after.map_or(until, |cursor| cursor.at);
 
-    let numbers: Vec<_> = (0..queues.len())
-        .filter(|number| newest[*number].is_some())
+    let with_jobs: Vec<_> = newest
+        .into_iter()
+        .enumerate()
+        .filter_map(|(number, newest)| Some((number, newest?)))
         .collect();
-    side_by_side::all(connection, numbers, |mut connection, number| async move {
+    side_by_side::all(connection, with_jobs, |mut connection, queue| async move {
+        let (number, newest) = queue;
         let root = store.root(&queues[number]);
         let set = format!("{root}failed");
         let (size, oldest, up_to_cursor, at_cursor): (u64, Vec<(String, i64)>, u64, u64) =
@@ -212,6 +217,7 @@ async fn failed_sets(
             number,
             root,
             size,
+            newest,
             oldest: oldest.first().map(|(_, at)| *at),
             up_to_cursor,
             at_cursor,
@@ -233,6 +239,7 @@ async fn select_all(
     let mut listed_at_cursor = after.map_or(0, |cursor| cursor.listed);
     let mut start = 0;
     let mut reads = Vec::new();
+    let on_later_pages = on_later_pages(sets, after);
     for set in sets {
         let listed = listed_at_cursor.min(set.at_cursor);
         listed_at_cursor -= listed;
@@ -242,7 +249,14 @@ async fn select_all(
             .map(|rank| rank - start)
             .collect();
         start += set.size;
-        reads.push((set, set.up_to_cursor.saturating_sub(listed), sampled));
+        let unlisted = if on_later_pages.contains(&set.number) {
+            0
+        } else {
+            set.up_to_cursor.saturating_sub(listed)
+        };
+        if unlisted > 0 || !sampled.is_empty() {
+            reads.push((set, unlisted, sampled));
+        }
     }
 
     let mut reads = side_by_side::each(connection, reads, |mut connection, read| async move {
@@ -258,6 +272,21 @@ async fn select_all(
         }
     }
     Ok(selection)
+}
+
+/// Returns the numbers of the queues whose newest job is behind those of enough other queues to fill the page.
+fn on_later_pages(sets: &[FailedSet], after: Option<Cursor>) -> BTreeSet<usize> {
+    // If a queue has jobs on earlier pages, the time of its next one is unknown.
+    let mut unlisted: Vec<_> = sets
+        .iter()
+        .filter(|set| after.is_none_or(|cursor| set.newest < cursor.at))
+        .collect();
+    unlisted.sort_by_key(|set| (Reverse(set.newest), set.number));
+    unlisted
+        .into_iter()
+        .skip(PAGE_SIZE + 1)
+        .map(|set| set.number)
+        .collect()
 }
 
 /// Returns the ids and times of the newest among the oldest `count` jobs: one more than a page has.
