@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::queue_report::{JobFailure, LongJob, QueueCounts, StallingJob};
+use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use redis::{RedisError, RedisResult};
 use serde::Deserialize;
@@ -63,8 +64,12 @@ pub async fn count(
         .iter()
         .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
         .collect();
-    let parts = side_by_side::all(connection, queues.chunks(QUEUES_PER_CALL), count_part);
-    Ok(parts.await?.into_iter().flatten().collect())
+    let mut parts = side_by_side::each(connection, queues.chunks(QUEUES_PER_CALL), count_part);
+    let mut all = Vec::with_capacity(queues.len());
+    while let Some(part) = parts.try_next().await? {
+        all.extend(part);
+    }
+    Ok(all)
 }
 
 async fn count_part(
@@ -90,7 +95,7 @@ fn parse(json: &[u8]) -> RedisResult<Counted> {
     let failed_at = queue
         .failed_at
         .and_then(|at| Timestamp::from_millisecond(at).ok());
-    let message = ForeignText::line(&queue.failed_reason);
+    let message = ForeignText::line(&std::mem::take(&mut queue.failed_reason));
     queue.counts.last_failure = failed_at.map(|at| JobFailure { at, message });
     Ok(queue)
 }

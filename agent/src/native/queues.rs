@@ -2,7 +2,7 @@
 //!
 //! `BullMQ` has no list of its queues. So the leader searches for them (`watch`), and keeps their names in a hash
 //! beside them (`store`). Any agent answers `/queues` (`endpoint`): it counts the queues with a name, or all up to the
-//! `count_limit` of 2,000. `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs, and
+//! `count_limit`. `backlog` decides what the numbers mean. `failed_jobs` lists the failed jobs, and
 //! `jobs` the others. [`job_data`] reads the data of one, and `job_requests` retries, removes or cancels them.
 //! A request that names a queue does not wait for the search: the agent checks the keys of its `candidates`.
 
@@ -22,7 +22,6 @@ mod store;
 mod tenants;
 mod watch;
 
-use self::count_limit::MAX_COUNTED_QUEUES;
 pub(crate) use self::endpoint::{QueueCache, report};
 pub(crate) use self::job_query::JobQuery;
 pub(super) use self::store::list_key;
@@ -41,8 +40,8 @@ pub(crate) enum CountError {
     /// The hash has no names yet.
     #[error("no leader has finished its search for queues yet: does a pod lead?")]
     NotSearched,
-    #[error("only {MAX_COUNTED_QUEUES} queues are counted")]
-    TooMany,
+    #[error("only {0} queues are counted")]
+    TooMany(usize),
     /// The leader's search has reached the limit of its memory, with this error.
     #[error("some queues are unknown: {0}")]
     Incomplete(String),

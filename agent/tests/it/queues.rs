@@ -314,7 +314,7 @@ async fn a_missing_permission_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
+async fn the_leader_warns_beyond_2000_queues_and_a_request_counts_all() {
     let server = Redis::start();
     let fill = "for n = 1, 1999 do local queue = 'bull_shop:queue:q' .. n redis.call('SET', \
                 queue .. ':id', 1) redis.call('HSET', queue .. ':meta', 'a', 1) \
@@ -351,12 +351,11 @@ async fn counts_are_exact_up_to_2000_queues_and_say_so_beyond() {
                 .any(|problem| problem.reason == ProblemKind::QueuesUnknown)
         })
         .await;
-    wait::until("the limit", SOON, async || {
-        let (_, text) = agent.get("/queues").await;
-        text.contains("only 2000 queues").then_some(()).ok_or(text)
+    wait::until("all queues", SOON, async || {
+        let report = counted(&agent, "/queues", |_| true).await;
+        (report.backlog, report.problem) == (2001, None)
     })
     .await;
-    // The limit applies only to a count of all queues.
     assert_eq!(
         counted(&agent, "/queues?name=q999", |_| true).await.backlog,
         1

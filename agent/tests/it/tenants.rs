@@ -1,5 +1,7 @@
 //! Real agents serve an app with many tenants completely, and with few round trips to its Redis.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cabloy_crds::job_report::Jobs;
@@ -77,7 +79,7 @@ fn calls(server: &Redis, command: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_tenant_is_left_out_beyond_the_limit_of_counted_queues() {
+async fn no_tenant_is_left_out_beyond_the_limit_of_watched_queues() {
     let server = Redis::start();
     fill(&server, "shop.queue.export", 700, "");
     fill(&server, "shop.queue.render", 700, "");
@@ -89,18 +91,65 @@ async fn no_tenant_is_left_out_beyond_the_limit_of_counted_queues() {
     assert_eq!(failed.total, 1_400);
     let mail: QueueReport = read(&agent, "/queues?name=shop.mail").await;
     assert_eq!((mail.queues[0].failed, mail.problem), (1_400, None));
-    // The queues that are left out have no backlog, so this 0 is true.
-    let all: QueueReport = read(&agent, "/queues").await;
-    assert!(all.backlog == 0 && all.problem.is_some(), "{all:?}");
+    let all: QueueReport = read(&agent, "/queues?tenants=true").await;
+    assert_eq!((all.queues.len(), all.problem), (2_100, None));
 
     retry_all(&stage);
     assert_eq!(retried(&agent).await, 1_400);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_count_beyond_the_memory_of_the_agent_has_the_busy_queues_and_says_so() {
+    let server = Redis::start();
+    fill(&server, "shop.queue.export", 4_100, "");
+    fill(&server, "shop.queue.render", 4_100, "");
+    let stage = watching("vona", &server);
+    let agent = leader(&stage).await;
+
+    // The queues that are left out have no backlog, so this 0 is true.
+    let all: QueueReport = read(&agent, "/queues").await;
+    assert_eq!(all.backlog, 0);
+    assert_eq!(all.problem.unwrap(), "only 8192 queues are counted");
     // This is the last name of all.
     add_job(&server, "t9||shop.queue.render");
     wait::until("the busy queues", SOON, async || {
-        read::<QueueReport>(&agent, "/queues").await.backlog == 1_401
+        read::<QueueReport>(&agent, "/queues").await.backlog == 1
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_of_failed_jobs_reads_only_the_tenants_that_can_be_on_it() {
+    let server = Redis::start();
+    // Many jobs fail in the same millisecond, and those of one tenant are on different pages.
+    let two_failed = "for id, at in ipairs({1 + number % 7, 1 + number % 11}) do
+        redis.call('ZADD', root .. 'failed', at, id)
+        redis.call('HSET', root .. id, 'timestamp', 1, 'failedReason', 'no ink') end";
+    fill(&server, MAIL, 600, two_failed);
+    let stage = watching("vona", &server);
+    let agent = leader(&stage).await;
+
+    let first_page = "/queues/failed?name=shop.mail";
+    wait::until("a page without a round of the leader", SOON, async || {
+        let () = server.run(&["CONFIG", "RESETSTAT"]);
+        let _: FailedJobs = read(&agent, first_page).await;
+        // Each tenant has its newest and its oldest time read.
+        let reads = calls(&server, "zrange");
+        (reads < 3 * 600)
+            .then_some(())
+            .ok_or(format!("{reads} ZRANGE"))
+    })
+    .await;
+
+    let mut page: FailedJobs = read(&agent, first_page).await;
+    let mut jobs = page.jobs;
+    while let Some(cursor) = page.next {
+        page = read(&agent, &format!("{first_page}&after={cursor}")).await;
+        jobs.append(&mut page.jobs);
+    }
+    assert!(jobs.is_sorted_by_key(|job| Reverse(job.failure.at)));
+    let distinct: BTreeSet<_> = jobs.iter().map(|job| (&job.tenant, &job.id)).collect();
+    assert_eq!((jobs.len(), distinct.len()), (1_200, 1_200));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -159,6 +208,29 @@ async fn the_first_poll_of_the_guard_takes_fewer_round_trips_than_the_app_has_te
         .await;
     assert_eq!(status.guard.unwrap().schedules, 200);
     assert!(proxy.round_trips() < 150, "{}", proxy.round_trips());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_count_reads_each_event_once() {
+    let server = Redis::start();
+    // The first read of a queue ends inside a millisecond, and the second one between two.
+    let failures = "local start = redis.call('TIME')[1] - 60
+        for id = 0, 13 do
+          local position = string.format('%d00%d-%d', start, math.floor(id / 4), id % 4)
+          redis.call('XADD', root .. 'events', position, 'event', 'failed', 'jobId', id)
+        end";
+    fill(&server, MAIL, 10, failures);
+    let stage = watching("vona", &server);
+    let agent = leader(&stage).await;
+
+    wait::until("a count without a round of the leader", SOON, async || {
+        let () = server.run(&["CONFIG", "RESETSTAT"]);
+        let report: QueueReport = read(&agent, "/queues?name=shop.mail").await;
+        assert_eq!(report.queues[0].failed_last_hour, 140);
+        let reads = calls(&server, "xrevrange");
+        (reads == 30).then_some(()).ok_or(format!("{reads} reads"))
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,8 +16,8 @@ use tokio::time::Instant;
 
 use super::CountError;
 use super::backlog::{self, Queue, split_name};
-use super::count_limit::Coverage;
-use super::store::{EventsOf, JOBS_ARE_MOVING, QueueStore, SEARCHED};
+use super::count_limit::{Coverage, Purpose};
+use super::store::{JOBS_ARE_MOVING, QueueStore, SEARCHED};
 use crate::config::files::LoadedConfig;
 use crate::redis::role_connections::RoleConnections;
 
@@ -147,7 +147,7 @@ pub(crate) fn report(
     } else if counts.coverage == Coverage::All {
         None
     } else {
-        Some(CountError::TooMany.to_string())
+        Some(CountError::TooMany(Purpose::Request.max_queues()).to_string())
     };
     let may_lack_jobs = counts.is_moving || counts.coverage == Coverage::Part;
     match problem {
@@ -168,7 +168,7 @@ async fn read(
     let mut store = QueueStore::open(connections, loaded).await?;
     let (queues, coverage) = match name {
         Some(name) => (store.count_named(name).await?, Coverage::All),
-        None => store.count(EventsOf::AllQueues).await?,
+        None => store.count(Purpose::Request).await?,
     };
     Ok(Snapshot {
         coverage,

@@ -13,7 +13,7 @@ use redis::{AsyncCommands as _, Pipeline, RedisError};
 use super::CountError;
 use super::backlog::{Conditions, Queue, split_name};
 use super::candidates::candidates;
-use super::count_limit::{self, Coverage};
+use super::count_limit::{self, Coverage, Purpose};
 use crate::bullmq::finder::{MAX_NAME, QueueFinder};
 use crate::bullmq::queue_state;
 use crate::config::files::LoadedConfig;
@@ -29,23 +29,12 @@ pub(super) const SEARCHED: &str = ":searched";
 /// Value of a new field. [`SEARCHED`] has an error instead while the queues do not fit into the leader's memory.
 pub(super) const EMPTY: &str = "{}";
 
-/// Memory that the count of one queue needs, in bytes.
-const COUNT_BYTES: usize = 2_048;
-
 pub(super) const JOBS_ARE_MOVING: &str =
     "jobs are moving to this server, and those on the old one are not counted";
 
 /// Returns the key of the hash. A move of the role leaves it behind, like all keys of agents.
 pub(crate) fn list_key(prefix: &str) -> String {
     format!("{prefix}:cabloy-agent:queues")
-}
-
-/// Queues in whose events a count searches for the failures of removed jobs.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum EventsOf {
-    AllQueues,
-    /// All but those of native schedules, whose events the guard reads.
-    JobQueues,
 }
 
 /// Queues of the app on their server.
@@ -123,17 +112,17 @@ impl<'a> QueueStore<'a> {
     /// Counts the jobs of the queues in the hash, as far as the limit allows.
     pub(super) async fn count(
         &mut self,
-        events: EventsOf,
+        purpose: Purpose,
     ) -> Result<(Vec<Queue>, Coverage), CountError> {
         let mut entries = self.entries().await?;
         let mark = entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
-        let limited =
-            count_limit::apply(&self.client.connection, &self.config.prefix, &mut entries);
+        let connection = &self.client.connection;
+        let limited = count_limit::apply(connection, &self.config.prefix, &mut entries, purpose);
         let mut coverage = limited.await.map_err(|error| self.error(&error))?;
         if mark != EMPTY {
             coverage = Coverage::Part;
         }
-        Ok((self.count_entries(entries, events).await?, coverage))
+        Ok((self.count_entries(entries, purpose).await?, coverage))
     }
 
     /// Counts the jobs of the queues that people know under `name`, and of no others.
@@ -143,10 +132,10 @@ impl<'a> QueueStore<'a> {
             return Err(CountError::NotSearched);
         }
         let named = self.named(name, entries).await?;
-        if named.len() > limits::reply_bytes() / COUNT_BYTES {
+        if named.len() > Purpose::Request.max_queues() {
             return Err(self.error(&limits::exceeded("the number of tenants is").into()));
         }
-        self.count_entries(named, EventsOf::AllQueues).await
+        self.count_entries(named, Purpose::Request).await
     }
 
     /// Returns those of the `entries` that people know under `name`, and such queues that the hash lacks so far.
@@ -175,12 +164,13 @@ impl<'a> QueueStore<'a> {
     async fn count_entries(
         &mut self,
         entries: BTreeMap<String, String>,
-        events: EventsOf,
+        purpose: Purpose,
     ) -> Result<Vec<Queue>, CountError> {
         let names: Vec<_> = entries.keys().map(String::as_str).collect();
-        let reads_events = |queue: &str| match events {
-            EventsOf::AllQueues => true,
-            EventsOf::JobQueues => !self.is_schedule_queue(queue),
+        let reads_events = |queue: &str| match purpose {
+            Purpose::Request => true,
+            // The guard reads the events of native schedules.
+            Purpose::Watch => !self.is_schedule_queue(queue),
         };
         let connection = &self.client.connection;
         let counted =

@@ -18,11 +18,11 @@ use jiff::Timestamp;
 use super::CountError;
 use super::backlog::stuck_and_failing::{failing_warnings, stuck_warning};
 use super::backlog::{self, Queue};
-use super::count_limit::Coverage;
+use super::count_limit::{Coverage, Purpose};
 use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
-use super::store::{EMPTY, EventsOf, QueueStore, SEARCHED};
+use super::store::{EMPTY, QueueStore, SEARCHED};
 use crate::bullmq::finder::QueueFinder;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
@@ -137,7 +137,7 @@ async fn poll(
 
     // A full server takes no new names, but the known queues can still be counted.
     let searched = continue_search(state, &mut store, loaded).await;
-    let (mut queues, coverage) = match store.count(EventsOf::JobQueues).await {
+    let (mut queues, coverage) = match store.count(Purpose::Watch).await {
         Ok(counted) => counted,
         Err(error) => {
             // A failed search comes first, because it may be why the hash has no names.
@@ -156,7 +156,8 @@ async fn poll(
     let removed = remove_old_jobs(&mut store, state.finder.names(), &queues, loaded).await;
 
     if coverage != Coverage::All {
-        problems.push(queue_problem(loaded, "counted", &CountError::TooMany));
+        let error = CountError::TooMany(Purpose::Watch.max_queues());
+        problems.push(queue_problem(loaded, "counted", &error));
     }
     for (verb, result) in [
         ("watched", searched.and(saved)),
