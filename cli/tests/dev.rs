@@ -642,6 +642,35 @@ fn a_failed_job_is_shown_and_removed_on_a_laptop() {
 }
 
 #[test]
+fn the_pages_of_one_queue_count_no_other_queue() {
+    let redis = Redis::start();
+    let add_queues = "for n = 1, 300 do redis.call('SET', 'bull:q' .. n .. ':id', 1) end";
+    let () = redis.run(&["EVAL", add_queues, "0"]);
+    let address = redis.addr().to_string();
+    let file = generic_app("queues: {prefix: bull}");
+    let dev = Dev::with(&file, &["dev", "shop.yaml", "--redis", &address]);
+    let _app = dev.start_app();
+    let browser = Browser::open(&dev);
+
+    for path in ["/shop/jobs?name=q1", "/shop/failed?name=q2"] {
+        // The leader's own count may fall into one request, but not into each.
+        let counted = try_until_blocking(path, SOON, || {
+            let () = redis.run(&["CONFIG", "RESETSTAT"]);
+            let page = browser.get(path);
+            let stats: String = redis.run(&["INFO", "commandstats"]);
+            let has_few_counts =
+                (1..10).any(|calls| stats.contains(&format!("cmdstat_llen:calls={calls},")));
+            (page.starts_with("HTTP/1.0 200") && has_few_counts)
+                .then_some(())
+                .ok_or(stats)
+        });
+        counted.unwrap_or_else(|missing| panic!("{missing}"));
+    }
+    let unknown = browser.get("/shop/jobs?name=mails");
+    assert!(unknown.starts_with("HTTP/1.0 404"), "{unknown}");
+}
+
+#[test]
 fn plan_warns_of_jobs_before_a_migration_unless_that_is_a_command() {
     for (queues, target, warns) in [
         ("queues: {prefix: bull}", "{http: {path: /migrate}}", true),

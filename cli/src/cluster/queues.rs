@@ -18,9 +18,15 @@ use crate::model::app::App;
 const STALLS_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Cluster {
-    /// Reads the counts of the queues from the leader, or from another agent.
-    pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
-        self.query_any_agent(app, &queues_path(by_tenant)).await
+    /// Reads the counts of one queue, or of all, from the leader or from another agent.
+    pub async fn queues(
+        &self,
+        app: &App,
+        name: Option<&str>,
+        by_tenant: bool,
+    ) -> Result<QueueReport, String> {
+        self.query_any_agent(app, &queues_path(name, by_tenant))
+            .await
     }
 
     /// Adds the jobs that keep stalling, if no leader reports them. Such a job may have ended the app in each pod.
@@ -32,7 +38,7 @@ impl Cluster {
         let by_tenant = false;
         // The other problems say why no agent answers.
         let Ok(Ok(report)) =
-            tokio::time::timeout(STALLS_TIMEOUT, self.queues(app, by_tenant)).await
+            tokio::time::timeout(STALLS_TIMEOUT, self.queues(app, None, by_tenant)).await
         else {
             return;
         };
@@ -138,9 +144,13 @@ fn without_agents_of_0_6(app: &App) -> Result<App, String> {
     Ok(app)
 }
 
-/// Returns the endpoint of the counts of all queues.
-pub fn queues_path(by_tenant: bool) -> String {
-    format!("queues?tenants={by_tenant}")
+/// Returns the endpoint of the counts of one queue, or of all.
+pub fn queues_path(name: Option<&str>, by_tenant: bool) -> String {
+    let query = form_urlencoded::Serializer::new(String::new())
+        .append_pair("tenants", &by_tenant.to_string())
+        .extend_pairs(name.map(|name| ("name", name)))
+        .finish();
+    format!("queues?{query}")
 }
 
 /// Returns the endpoint of a page of failed jobs.
@@ -200,14 +210,12 @@ pub async fn read(
         )));
     }
     // With the name, an agent also finds a queue that is not in its list yet. If it fails, the list explains why.
-    if let Some(name) = name {
-        let encoded: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
-        let endpoint = format!("{}&name={encoded}", queues_path(by_tenant));
-        if let Ok(report) = cluster.query_any_agent(app, &endpoint).await {
-            return Ok(report);
-        }
+    if name.is_some()
+        && let Ok(report) = cluster.queues(app, name, by_tenant).await
+    {
+        return Ok(report);
     }
-    let report = cluster.queues(app, by_tenant).await;
+    let report = cluster.queues(app, None, by_tenant).await;
     let report =
         report.map_err(|why| Failure::Cluster(format!("the queues cannot be read: {why}")))?;
     let Some(name) = name else { return Ok(report) };

@@ -6,6 +6,7 @@ use axum::response::Response;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::job_pattern::PatternError;
 use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::queue_report::QueueReport;
 use jiff::Timestamp;
 
 use super::cache::Snapshot;
@@ -16,6 +17,7 @@ use super::queues::{QueuePage, QueuesPage};
 use super::receipt::Receipt;
 use super::widgets::query;
 use crate::format::local_zone;
+use crate::model::app::App;
 use crate::model::failed_jobs::why_none_is_kept;
 use crate::model::jobs::{only_job, selector_of};
 use crate::model::queue_cells::no_queues;
@@ -37,6 +39,20 @@ impl PageContext {
         }
     }
 
+    /// Returns a report that has this queue, if it exists. Only a count of all queues shows that it does not.
+    async fn counts_of(
+        &self,
+        app: &App,
+        queue: &str,
+        by_tenant: bool,
+    ) -> Result<QueueReport, String> {
+        let source = &self.shared.source;
+        match source.queues(app, Some(queue), by_tenant).await {
+            Ok(report) => Ok(report),
+            Err(_) => source.queues(app, None, by_tenant).await,
+        }
+    }
+
     pub(super) fn unavailable(&self, why: &str) -> Response {
         self.message(StatusCode::BAD_GATEWAY, self.w.unavailable, why)
     }
@@ -53,7 +69,7 @@ pub(super) async fn queues(
     }
     let by_tenant = context.field("tenants") == "true";
     let report = match snapshot.error.clone() {
-        None => context.shared.source.queues(app, by_tenant).await,
+        None => context.shared.source.queues(app, None, by_tenant).await,
         Some(error) => Err(error),
     };
     let if_empty = match &report {
@@ -83,7 +99,10 @@ pub(super) async fn jobs(
     }
     let source = &context.shared.source;
     let by_tenant = selector.tenant.is_some();
-    let report = source.queues(&snapshot.app, by_tenant).await;
+    let (report, open) = tokio::join!(
+        Box::pin(context.counts_of(&snapshot.app, &selector.queue, by_tenant)),
+        Box::pin(source.jobs(&snapshot.app, &selector)),
+    );
     let counts = report
         .map_err(|why| context.unavailable(&why))?
         .queues
@@ -94,7 +113,7 @@ pub(super) async fn jobs(
         })?;
     Ok(render(&QueuePage {
         page: context.live_page(&selector.queue, &snapshot),
-        open: source.jobs(&snapshot.app, &selector).await,
+        open,
         queue: counts,
         now: Timestamp::now(),
     }))
@@ -173,7 +192,7 @@ pub(super) async fn failed_jobs(
     // Without the counts, the empty list is still true.
     if failed.total == 0
         && requested.is_none()
-        && let Ok(report) = source.queues(app, false).await
+        && let Ok(report) = context.counts_of(app, &selector.queue, false).await
     {
         let queue = report
             .queues

@@ -291,15 +291,20 @@ impl Source {
         crate::model::history::activity(app, query, read)
     }
 
-    /// Reads the counts of the queues.
-    pub async fn queues(&self, app: &App, by_tenant: bool) -> Result<QueueReport, String> {
+    /// Reads the counts of one queue, or of all.
+    pub async fn queues(
+        &self,
+        app: &App,
+        name: Option<&str>,
+        by_tenant: bool,
+    ) -> Result<QueueReport, String> {
         match self {
             Self::Cluster { cluster, .. } => {
                 self.locate(cluster, &self.key(app))
-                    .queues(app, by_tenant)
+                    .queues(app, name, by_tenant)
                     .await
             }
-            Self::Laptop(laptop) => laptop.read(&queues_path(by_tenant)).await,
+            Self::Laptop(laptop) => laptop.read(&queues_path(name, by_tenant)).await,
         }
     }
 
