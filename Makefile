@@ -267,6 +267,7 @@ measured-ticks = cabloy-agent cabloy-bench-elector
 measured-idle = cabloy-agent
 measured-everyday = cabloy-agent
 measured-commands = cabloy-agent
+measured-tenants = cabloy-agent
 measured-history = cabloy-agent
 measured-failed-jobs = cabloy-agent
 measured-move = cabloy-agent

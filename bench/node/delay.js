@@ -1,9 +1,9 @@
-// Makes Redis servers distant. Port 7001 leads to the first, 7002 to the second, and so on.
-//   node delay.js MILLISECONDS-EACH-WAY HOST…
+// Makes Redis servers distant. Each route names where this program listens, and then the server.
+//   node delay.js MILLISECONDS-EACH-WAY ADDRESS:PORT:HOST:PORT…
 'use strict';
 const net = require('net');
 
-const [delay, ...hosts] = process.argv.slice(2);
+const [delay, ...routes] = process.argv.slice(2);
 
 /**
  * Passes on everything that one socket receives, and its end, after the delay.
@@ -17,12 +17,13 @@ function forward(from, to) {
   from.on('error', () => from.destroy());
 }
 
-hosts.forEach((host, index) =>
+for (const route of routes) {
+  const [address, port, host, serverPort] = route.split(':');
   net
     .createServer(client => {
-      const server = net.connect(6379, host);
+      const server = net.connect(Number(serverPort), host);
       forward(client, server);
       forward(server, client);
     })
-    .listen(7001 + index),
-);
+    .listen(Number(port), address);
+}

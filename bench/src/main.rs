@@ -23,6 +23,7 @@ mod report;
 mod results;
 mod spread;
 mod switchover;
+mod tenants;
 mod ticks;
 mod watching;
 
@@ -87,6 +88,8 @@ enum Part {
     Spread,
     /// The cost of the native schedules of 200 tenants
     Native,
+    /// Pages, the guard and memory with up to 2,000 tenants and a distant Redis, beside bull-board
+    Tenants,
     /// Bytes and round trips for the list of all runs
     History,
     /// The list of 100,000 failed jobs, their search and their removal, and the page of a queue
@@ -150,6 +153,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Commands => vec![commands::run(&settings).await?],
             Part::FailedJobs => vec![failed_jobs::run(&settings).await?],
             Part::Native => vec![native::run(&settings).await?],
+            Part::Tenants => vec![tenants::run(&settings).await?],
             Part::History => vec![history::run(&settings).await?],
             Part::Move => vec![moves::run(&settings).await?],
             Part::Switchover => vec![switchover::run(&settings).await?],

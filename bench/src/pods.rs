@@ -297,13 +297,13 @@ async fn changes_under_stress(cluster: &'static Cluster, span: Duration) -> anyh
             .await;
     };
     let code = fs::read_to_string(checkout().join("bench/node/delay.js"))?;
-    start(
-        "far",
-        json!([
-            "node", "-e", code, "delay.js", "50", "lock-a", "lock-b", "lock-c"
-        ]),
-    )
-    .await;
+    let mut command = ["node", "-e", &code, "delay.js", "50"]
+        .map(str::to_owned)
+        .to_vec();
+    for (master, port) in SERVERS.iter().zip(7001..=7003) {
+        command.push(format!("0.0.0.0:{port}:{master}:6379"));
+    }
+    start("far", json!(command)).await;
     let host = stage
         .kubectl(&["get", "pod/far", "--output=jsonpath={.status.podIP}"])
         .await;

@@ -66,6 +66,8 @@ pub struct Shop<A> {
     pub secrets: BTreeMap<String, String>,
     /// Program of the agent in new pods.
     pub agent_program: PathBuf,
+    /// Filter of the agent's log in new pods, if it is not the default.
+    pub agent_log: Option<&'static str>,
     /// Duties of the leader that run five rounds a second in new pods.
     pub quick_duties: &'static [&'static str],
     /// Reasons and notes of the Events about moves.
@@ -103,6 +105,7 @@ impl<A: App> Shop<A> {
             settings: Settings::default(),
             secrets: BTreeMap::new(),
             agent_program: process::program("cabloy-agent")?,
+            agent_log: None,
             quick_duties: &[],
             events: Vec::new(),
             adoption_advice: None,

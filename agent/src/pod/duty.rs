@@ -4,7 +4,7 @@
 //! [`LeadershipView::drive`], does that for all. To add a duty, implement [`Duty`], and list it in `agent.rs`.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use cabloy_crds::agent_status::Problem;
 use parking_lot::Mutex;
@@ -142,6 +142,7 @@ impl LeadershipView {
                 elector,
                 term,
             };
+            let started = Instant::now();
             let report = duty.round(&mut state, round).await;
             drop(running);
 
@@ -154,6 +155,7 @@ impl LeadershipView {
             };
             tracing::debug!(
                 next = ?report.next,
+                seconds = started.elapsed().as_secs_f64(),
                 problems = report.problems.len(),
                 "round finished"
             );

@@ -101,7 +101,12 @@ impl LocalPod {
         Ok(())
     }
 
-    pub(super) fn start_agent(&mut self, program: &Path, quick_duties: &[&str]) -> Result<()> {
+    pub(super) fn start_agent(
+        &mut self,
+        program: &Path,
+        log: Option<&str>,
+        quick_duties: &[&str],
+    ) -> Result<()> {
         let (container, root) = self.agent_container();
         let mut agent = Pod::new(&self.name, program, &self.dir)
             .uid(&self.name)
@@ -113,6 +118,9 @@ impl LocalPod {
             .state_dir(&self.dir.join("state"));
         for (name, value) in variables(container, &root) {
             agent = agent.env(&name, value);
+        }
+        if let Some(filter) = log {
+            agent = agent.env("CABLOY_LOG", filter);
         }
         for duty in quick_duties {
             agent = agent.hasten(duty);

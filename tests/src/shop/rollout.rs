@@ -121,7 +121,7 @@ impl<A: App> Shop<A> {
         let name = format!("{}-{}", revision.workload, self.created_pods);
         let mut pod = LocalPod::new(&name, revision, self.dir.path())?;
         pod.mount(&self.observed.config_maps, &self.secrets)?;
-        pod.start_agent(&self.agent_program, self.quick_duties)?;
+        pod.start_agent(&self.agent_program, self.agent_log, self.quick_duties)?;
         pod.start_app(&self.app)?;
         self.pods.push(pod);
         Ok(name)
