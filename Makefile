@@ -86,8 +86,8 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each --lanes $(LANES)
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files oldest-kubernetes ipv6 old-redis others election engine \
-	any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
+NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files oldest-kubernetes newest-kubernetes ipv6 old-redis others \
+	election engine any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
 	operations-nodes file-version private-names newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
@@ -121,6 +121,10 @@ nightly-old-redis: build
 	done
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
+# conda-forge lacks this version, so it is compiled from tests/kube.
+nightly-newest-kubernetes: build
+	CABLOY_KUBERNETES=1.37.4 target/debug/cabloy-test-cluster prepare --suite e2e
+	CABLOY_KUBERNETES=1.37.4 $(ignored) --profile nightly platforms::
 nightly-ipv6: build
 	CABLOY_IPV6=1 $(ignored) --profile nightly platforms::
 nightly-election:
