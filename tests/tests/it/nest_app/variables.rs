@@ -83,6 +83,13 @@ async fn follow_the_guide(stage: &Testbed) {
     }
     stage.apply(&resource.to_string()).await;
     until_ready(stage).await;
+    // The pods from before the resource have no drain, so they end before kube-proxy has taken them out.
+    until("the Service to forget the old pods", POD, async || {
+        let requests = "Promise.all(Array.from({length: 20}, () => get('/mails')))";
+        let said = as_visitor(stage, &format!("await {requests}.then(() => '', String)")).await;
+        said.is_empty().then_some(()).ok_or(said)
+    })
+    .await;
 }
 
 async fn give_the_roles_their_own_servers(stage: &Testbed) {
