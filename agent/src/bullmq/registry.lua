@@ -1,5 +1,5 @@
--- Reads one page of the registry of queues. Returns nothing if no pod fills it. Otherwise returns the cursor of the next
--- page, 1 if the registry has the mark of a whole scan, and the names of the queues that have one of the wanted keys.
+-- Reads one page of the registry of queues. Returns nothing if no pod fills it. Otherwise returns the next cursor,
+-- 1 if the registry has the mark of a whole scan, and the names of the queues that have one of the wanted keys.
 --   KEYS  the registry
 --   ARGV  the cursor, the mark, start of the keys of all queues, end of the wanted names, and ends of the wanted keys
 local cursor, mark, root, name_end = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
