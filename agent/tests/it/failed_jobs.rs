@@ -267,3 +267,37 @@ async fn a_flow_that_has_failed_as_a_whole_is_removed_and_leaves_no_deduplicatio
     assert_eq!(left, ["parent-of-1"]);
     assert!(!server.run::<bool>(&["EXISTS", &format!("{root}de:bill")]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retried_parent_waits_for_its_retried_child() {
+    let server = Redis::start();
+    let (framework, queue) = FRAMEWORKS[1];
+    let root = format!("bull_shop:queue:{queue}:");
+    add_job(&server, queue);
+    // The parent sorts before the child that has made it fail.
+    let fill = "local root = ARGV[1]
+        redis.call('ZADD', root .. 'failed', 1, 'bill', 1, 'page')
+        redis.call('HSET', root .. 'bill', 'timestamp', 1)
+        redis.call('HSET', root .. 'page', 'timestamp', 1, 'parentKey', root .. 'bill')
+        redis.call('ZADD', root .. 'bill:unsuccessful', 1, root .. 'page')";
+    let () = server.run(&["EVAL", fill, "0", &root]);
+    let stage = watching(framework, &server);
+    let retry = json!({"jobs": {"queue": QUEUE}, "until": "1970-01-01T00:00:01Z"});
+    stage
+        .files
+        .edit(|file| file["queues"]["moreRequests"] = json!([retry]));
+    let agent = stage.agent("a").hasten("queues").start();
+
+    let status = agent
+        .until("the retry", |status| !status.job_receipts.is_empty())
+        .await;
+    assert_eq!(status.job_receipts[0].count, 2);
+    let parents: Vec<String> =
+        server.run(&["ZRANGE", &format!("{root}waiting-children"), "0", "-1"]);
+    assert_eq!(parents, ["bill"]);
+    let waiting: Vec<String> = server.run(&["LRANGE", &format!("{root}wait"), "0", "-1"]);
+    assert!(
+        waiting[0] == "page" && !waiting.contains(&parents[0]),
+        "{waiting:?}"
+    );
+}

@@ -42,18 +42,9 @@ local function enqueue(id)
   end
 end
 
----@param id string
-local function retry(id)
-  local job = root .. id
-  -- Redis does not roll back, so a missing permission must show before the job is in two places.
-  redis.call('ZREM', failed, '')
-  if has_events then redis.call('XADD', root .. 'events', '*', 'event', 'waiting', 'jobId', id, 'prev', 'failed') end
-  enqueue(id)
-  redis.call('ZREM', failed, id)
-  -- It would fail at its next stall anyway. Its former stalls must cause no new warning.
-  if redis.call('HGET', job, 'failedReason') == 'job stalled more than allowable limit' then raise_stalls(job) end
-  -- Some versions of BullMQ 5 keep the field `defa` of cancel.lua, and would fail the job again without a start.
-  redis.call('HDEL', job, 'finishedOn', 'processedOn', 'failedReason', 'defa')
+--- Lets the parent of a job wait for it again.
+---@param job string
+local function restore_dependency(job)
   local parent = redis.call('HGET', job, 'parentKey')
   if parent and redis.call('ZREM', parent .. ':unsuccessful', job) + redis.call('HDEL', parent .. ':failed', job) > 0
   then
@@ -61,13 +52,38 @@ local function retry(id)
   end
 end
 
-local count = 0
+---@param id string
+local function retry(id)
+  local job = root .. id
+  -- A parent would run without the results of its open children. The last of them moves it on.
+  local state = redis.call('EXISTS', job .. ':dependencies') == 1 and 'waiting-children' or 'waiting'
+  if has_events then redis.call('XADD', root .. 'events', '*', 'event', state, 'jobId', id, 'prev', 'failed') end
+  if state == 'waiting' then
+    enqueue(id)
+  else
+    redis.call('ZADD', root .. state, last, id)
+  end
+  redis.call('ZREM', failed, id)
+  -- It would fail at its next stall anyway. Its former stalls must cause no new warning.
+  if redis.call('HGET', job, 'failedReason') == 'job stalled more than allowable limit' then raise_stalls(job) end
+  -- Some versions of BullMQ 5 keep the field `defa` of cancel.lua, and would fail the job again without a start.
+  redis.call('HDEL', job, 'finishedOn', 'processedOn', 'failedReason', 'defa')
+end
+
+-- Redis does not roll back, so a missing permission must show before a job is in two places.
+redis.call('ZREM', failed, '')
+local selected = {}
 for index = 4, #ARGV do
-  local at = tonumber(redis.call('ZSCORE', failed, ARGV[index]))
+  local id = ARGV[index]
+  local at = tonumber(redis.call('ZSCORE', failed, id))
   if at and at <= tonumber(last) then
-    retry(ARGV[index])
-    count = count + 1
+    -- This comes first for all jobs, because a parent may have failed in the same millisecond as its child.
+    restore_dependency(root .. id)
+    table.insert(selected, id)
   end
 end
-if count > 0 and has_marker == '1' and not is_paused then redis.call('ZADD', root .. 'marker', 0, '0') end
-return count
+for _, id in ipairs(selected) do
+  retry(id)
+end
+if #selected > 0 and has_marker == '1' and not is_paused then redis.call('ZADD', root .. 'marker', 0, '0') end
+return #selected
