@@ -46,7 +46,9 @@ local function read_active(queue, root)
         local job = read({}, 'HMGET', root .. id, 'processedOn', 'stc', 'stalledCounter')
         add_stalls(queue, id, count_stalls(root .. id, job[2] or job[3], true))
         local seconds = math.floor((now - (tonumber(job[1]) or now)) / 1000)
-        if seconds > (queue.oldestActive and queue.oldestActive.seconds or 0) then
+        local is_oldest = seconds > (queue.oldestActive and queue.oldestActive.seconds or 0)
+        -- A job without a lock does not run. It stays active if its worker could not store the result on a full server.
+        if is_oldest and read(0, 'EXISTS', root .. id .. ':lock') == 1 then
             queue.oldestActive = {id = string.sub(id, 1, MAX_ID), seconds = seconds}
         end
     end

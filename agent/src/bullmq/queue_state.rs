@@ -39,7 +39,7 @@ pub struct Counted {
     pub has_worker: bool,
     /// Jobs that have stalled, among the oldest active ones and the next ones.
     pub stalled: Vec<StallingJob>,
-    /// Active job whose attempt started first.
+    /// Running job whose attempt started first.
     pub oldest_active: Option<LongJob>,
     /// Maximum number of active jobs of all workers together.
     pub concurrency: Option<u64>,

@@ -485,3 +485,31 @@ async fn a_named_queue_is_counted_listed_and_retried_without_a_scan() {
         assert!(!server.run::<bool>(&["EXISTS", &failed]));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_active_job_without_a_lock_is_no_long_job() {
+    let server = Redis::start();
+    let (framework, queue) = FRAMEWORKS[1];
+    let root = format!("bull_shop:queue:{queue}:");
+    // A full server leaves a job such as `left` behind.
+    let fill = "local root = ARGV[1]
+        redis.call('SET', root .. 'id', 3)
+        redis.call('LPUSH', root .. 'wait', 'next')
+        redis.call('HSET', root .. 'next', 'timestamp', 1)
+        redis.call('LPUSH', root .. 'active', 'left', 'hung')
+        redis.call('HSET', root .. 'left', 'processedOn', 1000)
+        redis.call('HSET', root .. 'hung', 'processedOn', 9000)
+        redis.call('SET', root .. 'hung:lock', 'token')";
+    let () = server.run(&["EVAL", fill, "0", &root]);
+    let stage = watching(framework, &server);
+    let agent = stage.agent("a").hasten("queues").start();
+
+    let hint = wait::until("the hint", SOON, async || {
+        let problems = agent.until("a status", |_| true).await.problems;
+        let mut problems = problems.into_iter();
+        problems.find(|problem| problem.reason == ProblemKind::LongJob)
+    })
+    .await
+    .message;
+    assert!(hint.starts_with("job hung "), "{hint:?}");
+}
