@@ -62,6 +62,12 @@ use_kubeconfig() {
     export KUBECONFIG="$config"
 }
 
+need_clients() {
+    for tool in kubectl helm; do
+        command -v $tool >/dev/null || { echo "$tool is missing: install kubectl and Helm" >&2; exit 1; }
+    done
+}
+
 # The pods of the app tickets get their code from a ConfigMap, so it becomes one file with ioredis.
 command -v npm >/dev/null || { echo "npm is missing: install Node.js 26 or later" >&2; exit 1; }
 run npm ci --prefix examples/demo/switchover --ignore-scripts --no-audit --no-fund
@@ -69,22 +75,26 @@ run npm run --prefix examples/demo/switchover --silent bundle
 
 # A shell often exports KUBECONFIG for a cluster that matters, so that alone is no request.
 if [ "${USE_KUBECONFIG:-}" = 1 ]; then
+    need_clients
     registry=${REGISTRY:-$registry}
     use_kubeconfig "${KUBECONFIG:-$HOME/.kube/config}"
     clean_up() { remove_app; }
 elif [ -z "${CABLOY_NODE:-}" ] && kind version >/dev/null 2>&1 && docker info >/dev/null 2>&1; then
     docker buildx version >/dev/null 2>&1 || { echo "Docker lacks Buildx: install that plugin" >&2; exit 1; }
+    need_clients
     for program in operator agent; do
         run docker build --target "$program" --tag "$registry/cabloy-$program:$version" .
     done
     use_kubeconfig /dev/null
     run kind create cluster --name "$namespace"
-    run kind load docker-image --name "$namespace" "$registry/cabloy-operator:$version" "$registry/cabloy-agent:$version"
     clean_up() { run kind delete cluster --name "$namespace"; }
+    run kind load docker-image --name "$namespace" "$registry/cabloy-operator:$version" "$registry/cabloy-agent:$version" ||
+        { clean_up; exit 1; }
 elif [ "$(uname -s)" != Linux ]; then
     echo "The demo needs a cluster: install kind, kubectl and Helm and start Docker, or set USE_KUBECONFIG=1" >&2
     exit 1
 else
+    [ -n "${CABLOY_NODE:-}" ] || echo "kind is missing or Docker does not run, so the demo starts a node on this machine"
     make --no-print-directory setup
     cargo build --workspace --locked --bin cabloy --bin cabloy-agent --bin cabloy-operator --bin cabloy-test-cluster
     cluster=$PWD/target/debug/cabloy-test-cluster

@@ -137,6 +137,16 @@ fn the_demo_and_dist_name_buildx_before_they_build() {
 
 #[test]
 #[ignore = "e2e"]
+fn the_demo_names_kubectl_before_it_builds() {
+    let output = shell(&format!(
+        "{MAC} fake kind; fake docker; ! mac examples/demo/run.sh"
+    ));
+    assert!(output.contains("kubectl is missing"), "{output}");
+    assert!(!output.contains("docker build --target"), "{output}");
+}
+
+#[test]
+#[ignore = "e2e"]
 fn make_test_names_all_missing_tools_and_passes_when_they_are_installed() {
     let output = shell(&format!(
         r#"{MAC} fake cargo; fake cc; fake git; fake perl
