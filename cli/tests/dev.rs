@@ -25,7 +25,7 @@ use tempfile::TempDir;
 /// Timeout for steps that take at most some seconds on an idle machine.
 const SOON: Duration = Duration::from_mins(1);
 
-const SHOP: &str = include_str!("../../examples/shop.yaml");
+const SHOP: &str = include_str!("shop.yaml");
 
 /// An app that answers every request. Calls of `/fail` fail.
 const APP: &str = "require('http').createServer((request, response) =>

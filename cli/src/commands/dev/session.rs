@@ -327,7 +327,7 @@ mod tests {
     use super::*;
     use crate::commands::dev::agent_files::REVISION;
 
-    const SHOP: &str = include_str!("../../../../examples/shop.yaml");
+    const SHOP: &str = include_str!("../../../tests/shop.yaml");
 
     fn session() -> Session {
         let laptop = Laptop {
