@@ -48,9 +48,11 @@
     - {metadata: {name: c}, status: {podIP: 127.0.0.1}}
 
 /apis/cabloy.io/v1alpha1/namespaces/healthy/cabloyclusters:
-  {metadata: {}, items: [{<<: *shop, spec: *least, status: {conditions: [*ready]}}]}
+  metadata: {}
+  items: [{<<: *shop, metadata: {name: shop, namespace: healthy, uid: shop}, spec: *least, status: {conditions: [*ready]}}]
 /api/v1/namespaces/healthy/pods: *none
-/apis/cabloy.io/v1alpha1/namespaces/silent/cabloyclusters: {metadata: {}, items: [{<<: *shop, status: {}}]}
+/apis/cabloy.io/v1alpha1/namespaces/silent/cabloyclusters:
+  {metadata: {}, items: [{<<: *shop, metadata: {name: shop, namespace: silent, uid: shop}, status: {}}]}
 /api/v1/namespaces/silent/pods: *pods
 
 /api/v1/namespaces/shop/pods/c:7070/proxy/status: &follower
