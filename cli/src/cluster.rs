@@ -193,9 +193,9 @@ impl Cluster {
         }
     }
 
-    /// Reads only the app that the user has named, because commands poll it. The others explain an error.
+    /// Reads only the app that the user has named, because commands poll it. If it is missing, lists all for the error.
     async fn named_app_or_all(&self) -> Result<Vec<StoredCluster>, Failure> {
-        // A selector would refuse some other characters, and no app has them.
+        // A name such as `a,b` would break the field selector, and no app can have it.
         let is_in_name = |char: char| char.is_ascii_alphanumeric() || "-.".contains(char);
         if let Some(app) = self.app.as_ref().filter(|app| app.chars().all(is_in_name)) {
             let by_name = ListParams::default().fields(&format!("metadata.name={app}"));

@@ -176,7 +176,7 @@ async fn run_steps(
     }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
-    // The status keeps the token even if somebody deletes the agents' file.
+    // The status keeps the token even if the agents' file is deleted.
     let known_token = before
         .as_ref()
         .and_then(|status| status.agent_token.clone());

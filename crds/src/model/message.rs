@@ -393,7 +393,6 @@ impl Suggestion {
     }
 }
 
-/// The text is ours.
 /// Returns the length to which texts must be cut so that all fit into `room`. Short ones leave their rest to long ones.
 fn fair_share(mut room: usize, mut lengths: Vec<usize>) -> usize {
     lengths.sort_unstable();
@@ -408,6 +407,7 @@ fn fair_share(mut room: usize, mut lengths: Vec<usize>) -> usize {
     share
 }
 
+/// The text is ours.
 impl From<String> for Message {
     fn from(text: String) -> Self {
         Self { text, markup: None }

@@ -228,11 +228,13 @@ impl Mover {
                 .map(|name| has_started_job(from, format!("{root}{name}:events"), since)),
         );
         let starts = self.collect_with_lease(reads).await?;
-        let busy = names
-            .iter()
-            .zip(starts)
-            .find(|(_, has_started)| *has_started);
-        Ok(busy.map(|(name, _)| without_address(format!("one has started a job of queue {name}"))))
+        for (name, has_started) in names.iter().zip(starts) {
+            if has_started {
+                let evidence = format!("one has started a job of queue {name}");
+                return Ok(Some(without_address(evidence)));
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -151,14 +151,19 @@ impl Queues {
         Ok(bytes)
     }
 
-    /// Runs `prepare.lua`. `memory` is the key that remembers the settings.
-    async fn prepare(&self, to: &OpenServer, queue: &Queue, memory: String) -> Result<(), Error> {
+    /// Runs `prepare.lua`, which remembers the settings in `settings_key`.
+    async fn prepare(
+        &self,
+        to: &OpenServer,
+        queue: &Queue,
+        settings_key: String,
+    ) -> Result<(), Error> {
         let mut call = script(
             concat!(
                 include_str!("../../bullmq/paused.lua"),
                 include_str!("prepare.lua")
             ),
-            &[memory],
+            &[settings_key],
         );
         call.arg(millis(RETENTION)).arg(self.major);
         call.arg(self.key(&queue.name, ""));
@@ -207,11 +212,11 @@ impl Mover {
             .iter()
             .filter(|queue| queues.prepared.get(&queue.name) != Some(&queue.settings))
             .collect();
-        let memory = self.key("queue");
+        let key_start = self.key("queue");
         let steps = side_by_side::run(
             changed
                 .iter()
-                .map(|queue| queues.prepare(to, queue, format!("{memory} {}", queue.name))),
+                .map(|queue| queues.prepare(to, queue, format!("{key_start} {}", queue.name))),
         );
         self.collect_with_lease(steps).await?;
         for Queue { name, settings, .. } in changed {

@@ -164,7 +164,7 @@ async fn until_without_alarm(
     outcome.with_context(|| shop.describe())
 }
 
-/// Returns a problem or a schedule that asks somebody to act. Each pod has transient problems while it starts.
+/// Returns a problem or a schedule that needs attention. Each pod has transient problems while it starts.
 fn alarm(shop: &Shop) -> Option<Value> {
     let problem = shop.problems().find(|problem| {
         matches!(
