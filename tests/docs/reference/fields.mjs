@@ -71,6 +71,7 @@ function rows(field, parent, prefix, seen) {
   const inner = children(schema);
   if (inner.length === 0) return [[code(path), meaning]];
   if (path === 'redis.connections.*') return [[code(path), `${meaning} Each is [a connection](#a-connection).`]];
+  if (path === 'redis.secretRef') return [[code(path), `${meaning} Fields as in [a connection](#a-connection).`]];
   if (WELL_KNOWN.test(name) && inner.every(([, it]) => !it.properties)) {
     const names = inner.map(([innerName]) => innerName);
     return [[code(`${path}: {${names.join(', ')}}`), meaning]];
@@ -93,6 +94,8 @@ function connection(redis) {
     const missing = OF_CONNECTION.filter(name => !entry(holder).properties?.[name]);
     assert.deepEqual(missing, [], 'redis, a role and a connection no longer share these fields');
   }
+  const [short, full] = [redis, entry(connections)].map(holder => holder.properties?.secretRef.properties);
+  assert.deepEqual(short, full, 'redis.secretRef no longer has the fields of a connection');
   const seen = new Map();
   const ownRows = children(connections).flatMap(it => rows(it, connections, '', seen));
   const shared = [
