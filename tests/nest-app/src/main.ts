@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { ServerResponse } from 'node:http';
 import { InjectQueue } from '@nestjs/bullmq';
 import { Controller, Get, HttpCode, Module, Param, Post, Session } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -45,8 +47,15 @@ class OrderController {
 @Module({ imports: [ShopModule], controllers: [OrderController] })
 class AppModule {}
 
+/** At SIGTERM, Node.js resets a kept connection whose next request it has not read yet. So clients leave before that. */
+function closeWhileDraining(_request: unknown, response: ServerResponse, next: () => void) {
+  if (existsSync('/etc/cabloy/state/draining')) response.setHeader('Connection', 'close');
+  next();
+}
+
 async function bootstrap() {
   const app = await NestFactory.create(AppModule);
+  app.use(closeWhileDraining);
   const store = new RedisStore({ client: new Redis(process.env.SESSION_URL) });
   app.use(session({ store, secret: 'shop', resave: false, saveUninitialized: false }));
   app.enableShutdownHooks();
