@@ -214,7 +214,10 @@ impl Agent {
         // The app's own schedules and queues
         tasks.spawn_duty(native::guard::Guard::new(&pod), &native.guard);
         tasks.spawn_duty(native::takeover::Remover::new(&pod), &native.takeover);
-        tasks.spawn_duty(native::queues::QueueWatch::new(&pod), &native.queues);
+        tasks.spawn_duty(
+            native::queues::QueueWatch::new(&pod, &native.queue_cache),
+            &native.queues,
+        );
         let (reply_sender, replies) = watch::channel(native::guard::heartbeat::Reply::default());
         tasks.spawn_graceful(
             "heartbeat",

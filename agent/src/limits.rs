@@ -55,6 +55,11 @@ pub(crate) fn stream_bytes() -> usize {
     *MEMORY / 32
 }
 
+/// Returns the maximum number of queues in a count. One needs up to 2 KiB.
+pub(crate) fn counted_queues() -> usize {
+    reply_bytes() / 2_048
+}
+
 /// Returns the memory that the guard may use for native schedules.
 pub(crate) fn guard_bytes() -> usize {
     *MEMORY / 8 * 5

@@ -29,7 +29,8 @@ use crate::watching::until_leader;
 const METHOD: &str = "Each tenant has three queues of BullMQ 5: one with two failed jobs and a completed one, one with \
     three open jobs, and one with a native schedule. No worker runs. The distance is the round trip that a proxy adds. \
     The pages are the agent's answers to the dashboard. The page of all queues has a row for each tenant and queue, and \
-    never comes from the agent's cache. Beside it stands `/api/queues` of bull-board, with the same rows from the same \
+    never comes from the agent's cache of counts. It is quicker for queues that have had no event since the last count. \
+    Beside it stands `/api/queues` of bull-board, with the same rows from the same \
     server, after three requests that warm it up. Its queues share one connection. Neither figure includes the \
     rendering. The commands for a backlog include those of scripts, and are counted while no leader runs.";
 
@@ -46,6 +47,9 @@ const FAR: Duration = Duration::from_millis(30);
 /// The agent answers from its cache for five seconds.
 const CACHE_EXPIRY: Duration = Duration::from_millis(5_100);
 
+const ADD_EVENTS: &str = "for _, events in ipairs(redis.call('KEYS', '*:events')) do
+    redis.call('XADD', events, '*', 'event', 'drained') end";
+
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The agent's default limit of 64 MiB, in megabytes.
@@ -56,6 +60,7 @@ const OPEN: &str = "a page of open jobs, ms";
 const POLL: &str = "one poll of the guard, ms";
 const ROLLOUT_POLL: &str = "one poll of the guard during a rollout, ms";
 const ALL: &str = "the page of all queues, ms";
+const ALL_BUSY: &str = "the same after a new event in each queue, ms";
 const BOARD: &str = "the same page of bull-board, ms";
 const MEMORY: &str = "peak memory of the leader, MB";
 const BACKLOG: &str = "commands for the backlog of one queue";
@@ -186,11 +191,16 @@ async fn measure(settings: &Settings, section: &mut Section, case: Case) -> anyh
 
         section.record(POLL, label, next_poll(agent, &server).await?);
 
-        tokio::time::sleep_until(cache_expiry).await;
-        let (all, ms) = timed::<QueueReport>(address, "/queues?tenants=true").await?;
-        cache_expiry = tokio::time::Instant::now() + CACHE_EXPIRY;
-        ensure!(all.queues.len() == rows, "{} rows", all.queues.len());
-        section.record(ALL, label, ms);
+        for what in [ALL_BUSY, ALL] {
+            tokio::time::sleep_until(cache_expiry).await;
+            if what == ALL_BUSY {
+                let () = server.run(&["EVAL", ADD_EVENTS, "0"]);
+            }
+            let (all, ms) = timed::<QueueReport>(address, "/queues?tenants=true").await?;
+            cache_expiry = tokio::time::Instant::now() + CACHE_EXPIRY;
+            ensure!(all.queues.len() == rows, "{} rows", all.queues.len());
+            section.record(what, label, ms);
+        }
 
         let (all, ms) = timed::<BoardPage>(board, "/api/queues").await?;
         ensure!(all.queues.len() == rows, "{} rows", all.queues.len());

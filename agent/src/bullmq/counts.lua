@@ -1,7 +1,7 @@
 -- Counts the jobs of queues of BullMQ 2 to 6. It only reads, so it also works on a full server. One queue is read at
 -- one moment, so a job that changes its state is counted once.
--- ARGV: for each queue, the start of its keys, and 1 if its events are read. Returns one JSON object for each,
--- or only for the first ones if their events are large.
+-- ARGV: for each queue, the start of its keys, 1 if its events are read, and their summary from an earlier count or an
+-- empty text. Returns one JSON object for each, or only for the first ones if their events are large.
 ---@diagnostic disable: undefined-global
 local clock = redis.call('TIME')
 local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
@@ -96,30 +96,40 @@ local function time_of(event)
   return tonumber(string.match(event[1], '^%d+'))
 end
 
---- Returns the last events of the past hour, the newest first, and whether these are all. Nil: they may not be read.
-local function read_events(root)
-  local all, last, spent = {}, '+', 0
-  -- Redis copies each event into the script, and one may have many megabytes. So it reads few at a time.
-  for _ = 1, 10 do
-    local events = redis.pcall('XREVRANGE', root .. 'events', last, HOUR_AGO, 'COUNT', '5')
-    if events.err then return nil end
-    local bytes = 0
-    for rank = 1, #events do
-      local texts = events[rank][2]
-      -- The position comes first. A table that has the usual fields need not grow.
-      local event = {events[rank][1], event = false, jobId = false, prev = false}
-      for index = 1, #texts, 2 do
-        event[texts[index]] = texts[index + 1]
-        bytes = bytes + #texts[index + 1]
-      end
-      all[#all + 1] = event
+local MAX_EVENTS = 50
+
+-- Redis copies each event into the script, and one may have many megabytes. So a larger stream is read one by one.
+local SMALL_STREAM = 4000000
+
+--- Adds events of the past hour to `all`, from `last` backwards. Returns their size. Nil: they may not be read.
+local function add_events(all, root, last, most)
+  local events = redis.pcall('XREVRANGE', root .. 'events', last, HOUR_AGO, 'COUNT', most)
+  if events.err then return nil end
+  local bytes = 0
+  for rank = 1, #events do
+    local texts = events[rank][2]
+    -- The position comes first. A table that has the usual fields need not grow.
+    local event = {events[rank][1], event = false, jobId = false, prev = false}
+    for index = 1, #texts, 2 do
+      event[texts[index]] = texts[index + 1]
+      bytes = bytes + #texts[index + 1]
     end
-    spent, spent_by_all = spent + bytes, spent_by_all + bytes
-    if #events < 5 then return all, true end
-    if spent > BUDGET then break end
-    last = before(events[#events][1])
+    all[#all + 1] = event
   end
-  return all, false
+  spent_by_all = spent_by_all + bytes
+  return bytes
+end
+
+--- Adds the events before the newest one, which has `spent` bytes. Returns whether the hour has no further ones.
+local function add_older_events(all, root, spent)
+  local size = redis.pcall('MEMORY', 'USAGE', root .. 'events', 'SAMPLES', '0')
+  local count = type(size) == 'number' and size < SMALL_STREAM and MAX_EVENTS - 1 or 1
+  while #all < MAX_EVENTS and spent <= BUDGET do
+    local known = #all
+    spent = spent + (add_events(all, root, before(all[known][1]), count) or 0)
+    if #all < known + count then return true end
+  end
+  return false
 end
 
 --- Returns the failure of a job that waits for its next attempt. No event has its error.
@@ -195,14 +205,39 @@ local function has_completed_none_since(queue, root, at)
   return removal ~= true and removal ~= 0
 end
 
-local function add_failures(queue, root, reads_events, has_events)
-  local events, is_complete
-  if not reads_events then
-    events = {}
-  elseif has_events then
-    events, is_complete = read_events(root)
+--- Returns what the last events show, and whether they are all of the past hour. Nil: they may not be read.
+---
+--- Reading them is most of the cost of a count, and most tenants have had no new event since the last one. So the agent
+--- keeps a summary: the newest position, the number of failures, and a mark if no job has succeeded since. It has no
+--- error, so it serves only while Redis keeps the jobs that have failed.
+local function read_events(queue, root, summary)
+  local events = {}
+  local spent = add_events(events, root, '+', '1')
+  if not spent then return nil end
+  if not events[1] then return failures_in_events(root, events), true end
+
+  local position, failures, mark = string.match(summary, '^(%S+) (%d+)(!?)$')
+  if position == events[1][1] and tonumber(failures) <= queue.failedLastHour then
+    queue.eventSummary = summary
+    return {failures = tonumber(failures), isFailing = mark == '!'}, true
   end
-  local seen = events and failures_in_events(root, events) or failures_in_delayed_jobs(root)
+
+  local is_complete = add_older_events(events, root, spent)
+  local seen = failures_in_events(root, events)
+  if not (seen.last and seen.last.attempts) then
+    queue.eventSummary = events[1][1] .. ' ' .. seen.failures .. (seen.isFailing and '!' or '')
+  end
+  return seen, is_complete
+end
+
+local function add_failures(queue, root, reads_events, has_events, summary)
+  local in_events, is_complete
+  if not reads_events then
+    in_events = failures_in_events(root, {})
+  elseif has_events then
+    in_events, is_complete = read_events(queue, root, summary)
+  end
+  local seen = in_events or failures_in_delayed_jobs(root)
   if queue.failedLastHour > 0 and seen.failures <= queue.failedLastHour then
     local job = read({}, 'ZRANGE', root .. 'failed', '-1', '-1', 'WITHSCORES')
     local is_attempt_newer = seen.last and seen.last.attempts and seen.last.at > tonumber(job[2])
@@ -213,11 +248,11 @@ local function add_failures(queue, root, reads_events, has_events)
   if seen.failures > queue.failedLastHour then
     queue.failedLastHour, queue.moreFailed = seen.failures, not is_complete
   end
-  queue.lacksEvents = not events
+  queue.lacksEvents = not in_events
   if not seen.last then return end
 
   queue.failedAt, queue.failedReason = seen.last.at, ends(seen.last.reason, MAX_REASON)
-  if events then
+  if in_events then
     queue.failing = seen.isFailing
   elseif queue.failedLastHour > 0 or seen.isFailing then
     if has_events then
@@ -228,7 +263,7 @@ local function add_failures(queue, root, reads_events, has_events)
   end
 end
 
-local function count(root, reads_events)
+local function count(root, reads_events, summary)
     local queue, oldest = {waiting = 0, next = ''}, nil
     local function add(jobs, id, since)
         queue.waiting = queue.waiting + jobs
@@ -280,13 +315,17 @@ local function count(root, reads_events)
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
     queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', HOUR_AGO, '+inf') or 0
-    add_failures(queue, root, reads_events, has_events)
+    add_failures(queue, root, reads_events, has_events, summary)
+    -- Most fields of most queues are empty, and writing a number is slow.
+    for field, value in pairs(queue) do
+        if value == 0 or value == false or value == '' then queue[field] = nil end
+    end
     return cjson.encode(queue)
 end
 
 local all = {}
-for index = 1, #ARGV, 2 do
-    all[#all + 1] = count(ARGV[index], ARGV[index + 1] == '1')
+for index = 1, #ARGV, 3 do
+    all[#all + 1] = count(ARGV[index], ARGV[index + 1] == '1', ARGV[index + 2])
     if spent_by_all > BUDGET then break end
 end
 return all

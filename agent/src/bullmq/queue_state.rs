@@ -3,15 +3,18 @@
 //! A job moves between several keys, so separate commands could miss it or count it twice. `counts.lua` reads all keys
 //! of a queue at one moment.
 
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::queue_report::{JobFailure, LongJob, QueueCounts, StallingJob};
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use redis::{RedisError, RedisResult};
 use serde::Deserialize;
 
+use crate::limits;
 use crate::redis::dial::Connection;
 use crate::redis::side_by_side;
 
@@ -45,6 +48,30 @@ pub struct Counted {
     pub concurrency: Option<u64>,
     failed_at: Option<i64>,
     failed_reason: String,
+    event_summary: String,
+}
+
+/// What earlier counts have found in the events, by the start of each queue's keys. Only `counts.lua` understands it.
+#[derive(Debug, Default)]
+pub struct EventSummaries(Mutex<HashMap<String, String>>);
+
+impl EventSummaries {
+    fn get(&self, root: &str) -> String {
+        self.0.lock().get(root).cloned().unwrap_or_default()
+    }
+
+    fn set(&self, root: &str, summary: String) {
+        let mut summaries = self.0.lock();
+        if summary.is_empty() {
+            summaries.remove(root);
+            return;
+        }
+        // Nothing else removes the summaries of deleted queues.
+        if summaries.len() > limits::counted_queues() {
+            summaries.clear();
+        }
+        summaries.insert(root.to_owned(), summary);
+    }
 }
 
 /// Counts the queues with these names, in their order.
@@ -59,12 +86,17 @@ pub async fn count(
     prefix: &str,
     names: &[&str],
     reads_events: impl Fn(&str) -> bool,
+    summaries: &EventSummaries,
 ) -> RedisResult<Vec<Counted>> {
     let queues: Vec<_> = names
         .iter()
         .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
         .collect();
-    let mut parts = side_by_side::each(connection, queues.chunks(QUEUES_PER_CALL), count_part);
+    let mut parts = side_by_side::each(
+        connection,
+        queues.chunks(QUEUES_PER_CALL),
+        |connection, queues| count_part(connection, queues, summaries),
+    );
     let mut all = Vec::with_capacity(queues.len());
     while let Some(part) = parts.try_next().await? {
         all.extend(part);
@@ -75,14 +107,23 @@ pub async fn count(
 async fn count_part(
     mut connection: Connection,
     queues: &[(String, bool)],
+    summaries: &EventSummaries,
 ) -> RedisResult<Vec<Counted>> {
     let mut all = Vec::with_capacity(queues.len());
     // The script ends early after large events, but not before its first queue.
     while all.len() < queues.len() {
-        let call = SCRIPT.arg(&queues[all.len()..]);
+        let left = &queues[all.len()..];
+        let mut call = SCRIPT.prepare_invoke();
+        for (root, reads_events) in left {
+            call.arg((root, reads_events, summaries.get(root)));
+        }
         let texts: Vec<Vec<u8>> = call.invoke_async(&mut connection).await?;
-        for text in texts {
-            all.push(parse(&text)?);
+        for (text, (root, reads_events)) in texts.iter().zip(left) {
+            let mut counted = parse(text)?;
+            if *reads_events {
+                summaries.set(root, std::mem::take(&mut counted.event_summary));
+            }
+            all.push(counted);
         }
     }
     Ok(all)

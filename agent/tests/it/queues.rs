@@ -314,9 +314,9 @@ async fn a_missing_permission_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
-async fn the_leader_warns_beyond_2000_queues_and_a_request_counts_all() {
+async fn the_leader_warns_only_beyond_its_memory_and_a_named_queue_is_still_counted() {
     let server = Redis::start();
-    let fill = "for n = 1, 1999 do local queue = 'bull_shop:queue:q' .. n redis.call('SET', \
+    let fill = "for n = 1, 8191 do local queue = 'bull_shop:queue:q' .. n redis.call('SET', \
                 queue .. ':id', 1) redis.call('HSET', queue .. ':meta', 'a', 1) \
                 redis.call('LPUSH', queue .. ':wait', 1) end";
     let () = server.run(&["EVAL", fill, "0"]);
@@ -335,8 +335,12 @@ async fn the_leader_warns_beyond_2000_queues_and_a_request_counts_all() {
     let report = counted(&agent, "/queues", |_| true).await;
     assert_eq!(
         (report.backlog, report.queues.len(), report.problem),
-        (2000, 2000, None)
+        (8192, 8192, None)
     );
+    let status = agent
+        .until("a count", |status| status.counted_queues == Some(8192))
+        .await;
+    assert_eq!(status.problems, []);
 
     for name in ["q1:de", "other:mail"] {
         assert_eq!(agent.get(&format!("/queues?name={name}")).await.0, 404);
@@ -351,11 +355,6 @@ async fn the_leader_warns_beyond_2000_queues_and_a_request_counts_all() {
                 .any(|problem| problem.reason == ProblemKind::QueuesUnknown)
         })
         .await;
-    wait::until("all queues", SOON, async || {
-        let report = counted(&agent, "/queues", |_| true).await;
-        (report.backlog, report.problem) == (2001, None)
-    })
-    .await;
     assert_eq!(
         counted(&agent, "/queues?name=q999", |_| true).await.backlog,
         1

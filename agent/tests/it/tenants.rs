@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cabloy_crds::job_report::Jobs;
-use cabloy_crds::queue_report::{FailedJobs, QueueReport};
+use cabloy_crds::queue_report::{FailedJobs, QueueCounts, QueueReport};
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
@@ -79,7 +79,7 @@ fn calls(server: &Redis, command: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_tenant_is_left_out_beyond_the_limit_of_watched_queues() {
+async fn no_tenant_is_left_out_of_thousands_of_queues() {
     let server = Redis::start();
     fill(&server, "shop.queue.export", 700, "");
     fill(&server, "shop.queue.render", 700, "");
@@ -93,6 +93,11 @@ async fn no_tenant_is_left_out_beyond_the_limit_of_watched_queues() {
     assert_eq!((mail.queues[0].failed, mail.problem), (1_400, None));
     let all: QueueReport = read(&agent, "/queues?tenants=true").await;
     assert_eq!((all.queues.len(), all.problem), (2_100, None));
+
+    let status = agent
+        .until("a count", |status| status.counted_queues.is_some())
+        .await;
+    assert_eq!(status.problems, []);
 
     retry_all(&stage);
     assert_eq!(retried(&agent).await, 1_400);
@@ -212,25 +217,68 @@ async fn the_first_poll_of_the_guard_takes_fewer_round_trips_than_the_app_has_te
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_count_reads_each_event_once() {
+    // The agent reads a stream of over 4 MB one by one, inside a millisecond and between two.
+    for (bytes, reads_per_queue) in [(10, 2), (4_000_000, 15)] {
+        let server = Redis::start();
+        let failures = format!(
+            "redis.call('XADD', root .. 'events', '1-0', 'event', 'completed', 'returnvalue', string.rep('x', {bytes}))
+            local start = redis.call('TIME')[1] - 60
+            for id = 0, 13 do
+              local position = string.format('%d00%d-%d', start, math.floor(id / 4), id % 4)
+              redis.call('XADD', root .. 'events', position, 'event', 'failed', 'jobId', id)
+            end"
+        );
+        fill(&server, MAIL, 3, &failures);
+        let stage = watching("vona", &server);
+        let agent = leader(&stage).await;
+
+        let mail = count_with_reads(&agent, &server, 3 * reads_per_queue).await;
+        assert_eq!(mail.failed_last_hour, 42);
+    }
+}
+
+/// Returns the first count of `shop.mail` for which Redis reads events this often.
+async fn count_with_reads(agent: &Agent, server: &Redis, expected: u64) -> QueueCounts {
+    wait::until("a count without a round of the leader", SOON, async || {
+        let () = server.run(&["CONFIG", "RESETSTAT"]);
+        let mut report: QueueReport = read(agent, "/queues?name=shop.mail").await;
+        let reads = calls(server, "xrevrange");
+        (reads == expected)
+            .then(|| report.queues.remove(0))
+            .ok_or(format!("{reads} reads"))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_count_reads_older_events_again_only_if_they_may_show_something_new() {
     let server = Redis::start();
-    // The first read of a queue ends inside a millisecond, and the second one between two.
-    let failures = "local start = redis.call('TIME')[1] - 60
-        for id = 0, 13 do
-          local position = string.format('%d00%d-%d', start, math.floor(id / 4), id % 4)
-          redis.call('XADD', root .. 'events', position, 'event', 'failed', 'jobId', id)
-        end";
-    fill(&server, MAIL, 10, failures);
+    let failure = "redis.call('ZADD', root .. 'failed', redis.call('TIME')[1] .. '000', 1)
+        redis.call('HSET', root .. 1, 'failedReason', 'no ink')
+        redis.call('XADD', root .. 'events', '*', 'event', 'failed', 'jobId', 1, 'failedReason', 'no ink')";
+    fill(&server, MAIL, 10, failure);
     let stage = watching("vona", &server);
     let agent = leader(&stage).await;
 
-    wait::until("a count without a round of the leader", SOON, async || {
-        let () = server.run(&["CONFIG", "RESETSTAT"]);
-        let report: QueueReport = read(&agent, "/queues?name=shop.mail").await;
-        assert_eq!(report.queues[0].failed_last_hour, 140);
-        let reads = calls(&server, "xrevrange");
-        (reads == 30).then_some(()).ok_or(format!("{reads} reads"))
-    })
-    .await;
+    let known = count_with_reads(&agent, &server, 10).await;
+    assert_eq!((known.failed_last_hour, known.failing), (10, true));
+    assert_eq!(known.last_failure.as_ref().unwrap().message, "no ink");
+
+    // Only the events show these failures now.
+    fill(
+        &server,
+        MAIL,
+        10,
+        "redis.call('DEL', root .. 'failed', root .. 1)",
+    );
+    let removed = count_with_reads(&agent, &server, 20).await;
+    assert_eq!((removed.failed, removed.failed_last_hour), (0, 10));
+    assert_eq!(removed.last_failure.unwrap().message, "no ink");
+
+    let success = "redis.call('ZADD', root .. 'failed', redis.call('TIME')[1] .. '000', 1)
+        redis.call('XADD', root .. 'events', '*', 'event', 'completed', 'jobId', 2)";
+    fill(&server, MAIL, 10, success);
+    assert!(!count_with_reads(&agent, &server, 10).await.failing);
 }
 
 #[tokio::test(flavor = "multi_thread")]

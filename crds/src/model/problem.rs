@@ -714,8 +714,8 @@ problems! {
         /// The leader cannot count the queues, or cannot remove their old jobs.
         ///
         /// Fix the error of Redis in the message, or allow the command that it names. See
-        /// `docs/reference/redis-acl.md`. With more than 2,000 queues, metrics and warnings cover only the busiest ones,
-        /// so check the others with `cabloy queues`.
+        /// `docs/reference/redis-acl.md`. If it says that only some queues are counted, raise
+        /// `agent.resources.limits.memory`.
         QueuesUnknown: Warning, Redis, Leader, WorkAtRisk, None;
         /// Redis does not allow counting the queues, and the resource does not ask for it.
         ///

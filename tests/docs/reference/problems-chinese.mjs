@@ -38,7 +38,7 @@ export const LONGER_ADVICE = {
   JobsFailing: '排除故障后，请重试失败的作业。',
   JobStalling: '某个作业至少两次失去了 worker，它可能导致了进程退出。请用 `cabloy cancel QUEUE JOB` 让它失败，再修复原因后重试，或将其删除。',
   LongJob: '某个作业已执行 5 分钟以上，其他作业在它后面等待了同样久。长作业可能是正常的。如果它已卡住，请重启它的 Pod。',
-  QueuesUnknown: `leader 无法统计队列，或无法删除旧作业。${COUNTING}队列超过 2,000 个时，指标和警告只包含最繁忙的队列，请用 \`cabloy queues\` 查看其余队列。`,
+  QueuesUnknown: `leader 无法统计队列，或无法删除旧作业。${COUNTING}如果消息说只统计了部分队列，请调高 \`agent.resources.limits.memory\`。`,
   QueuesNotCounted: COUNTING,
   TickUnknown: '请查看应用的日志，确认工作是否完成。通常是在 `timeout` 之内没有得到结果：请调大它，或者缩短任务的耗时。',
   TickOverdue: '提示信息会指出原因，例如没有 leader、无法连接应用，或者并发调用过多。',

@@ -12,12 +12,6 @@ use crate::limits;
 use crate::redis::dial::Connection;
 use crate::redis::side_by_side;
 
-/// Maximum number of queues in a round of the leader.
-const MAX_WATCHED_QUEUES: usize = 2_000;
-
-/// Memory that the count of one queue needs, in bytes.
-const COUNT_BYTES: usize = 2_048;
-
 /// Maximum number of queues in one call. A long script blocks all other clients.
 const QUEUES_PER_CALL: usize = 500;
 
@@ -25,24 +19,6 @@ const QUEUES_PER_CALL: usize = 500;
 const BUSY: u8 = 0;
 
 static URGENCY: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("urgency.lua")));
-
-/// Reason for a count.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Purpose {
-    /// Somebody has asked for it, so it is as complete as the agent's memory allows.
-    Request,
-    /// The leader repeats it all day, so it must cost Redis little.
-    Watch,
-}
-
-impl Purpose {
-    pub(super) fn max_queues(self) -> usize {
-        match self {
-            Self::Request => MAX_WATCHED_QUEUES.max(limits::reply_bytes() / COUNT_BYTES),
-            Self::Watch => MAX_WATCHED_QUEUES,
-        }
-    }
-}
 
 /// Which queues a count has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,9 +34,8 @@ pub(super) async fn apply(
     connection: &Connection,
     prefix: &str,
     queues: &mut BTreeMap<String, String>,
-    purpose: Purpose,
 ) -> RedisResult<Coverage> {
-    if queues.len() <= purpose.max_queues() {
+    if queues.len() <= limits::counted_queues() {
         return Ok(Coverage::All);
     }
     let names: Vec<_> = queues.keys().cloned().collect();
@@ -73,7 +48,7 @@ pub(super) async fn apply(
     ranked.sort();
 
     let mut coverage = Coverage::Busy;
-    for (urgency, name) in ranked.into_iter().skip(purpose.max_queues()) {
+    for (urgency, name) in ranked.into_iter().skip(limits::counted_queues()) {
         queues.remove(&name);
         if urgency == BUSY {
             coverage = Coverage::Part;

@@ -16,9 +16,11 @@ use tokio::time::Instant;
 
 use super::CountError;
 use super::backlog::{self, Queue, split_name};
-use super::count_limit::{Coverage, Purpose};
-use super::store::{JOBS_ARE_MOVING, QueueStore, SEARCHED};
+use super::count_limit::Coverage;
+use super::store::{JOBS_ARE_MOVING, Purpose, QueueStore, SEARCHED};
+use crate::bullmq::queue_state::EventSummaries;
 use crate::config::files::LoadedConfig;
+use crate::limits;
 use crate::redis::role_connections::RoleConnections;
 
 const CACHE_TTL: Duration = Duration::from_secs(5);
@@ -45,9 +47,14 @@ struct Snapshot {
 /// One count with the time of its end. All requests share it, also an error.
 type SharedCount = OnceCell<(Instant, Result<Arc<Snapshot>, CountError>)>;
 
-/// Last counts of this agent, by the name of the queue. `None` stands for all queues.
+/// What this agent remembers of its last counts.
 #[derive(Debug, Default)]
-pub(crate) struct QueueCache(Mutex<BTreeMap<Option<String>, Arc<SharedCount>>>);
+pub(crate) struct QueueCache {
+    /// By the name of the queue. `None` stands for all queues.
+    counts: Mutex<BTreeMap<Option<String>, Arc<SharedCount>>>,
+    /// The leader's own counts share them.
+    pub(super) event_summaries: Arc<EventSummaries>,
+}
 
 impl QueueCache {
     /// Counts the jobs of the queues with these names, or of all, unless that was done a moment ago.
@@ -101,7 +108,7 @@ impl QueueCache {
         name: Option<&str>,
     ) -> Result<Arc<Snapshot>, CountError> {
         let shared = {
-            let mut cache = self.0.lock();
+            let mut cache = self.counts.lock();
             cache.retain(|name, count| match count.get() {
                 // A queue may appear at any time, and a client can send any number of unknown names.
                 Some((_, Ok(snapshot))) if name.is_some() && snapshot.queues.is_empty() => false,
@@ -111,7 +118,7 @@ impl QueueCache {
             Arc::clone(cache.entry(name.map(str::to_owned)).or_default())
         };
         let counted = shared.get_or_init(|| async {
-            let snapshot = read(connections, loaded, name).await;
+            let snapshot = read(connections, loaded, name, &self.event_summaries).await;
             (Instant::now(), snapshot.map(Arc::new))
         });
         counted.await.1.clone()
@@ -147,7 +154,7 @@ pub(crate) fn report(
     } else if counts.coverage == Coverage::All {
         None
     } else {
-        Some(CountError::TooMany(Purpose::Request.max_queues()).to_string())
+        Some(CountError::TooMany(limits::counted_queues()).to_string())
     };
     let may_lack_jobs = counts.is_moving || counts.coverage == Coverage::Part;
     match problem {
@@ -164,11 +171,12 @@ async fn read(
     connections: &RoleConnections,
     loaded: &LoadedConfig,
     name: Option<&str>,
+    summaries: &EventSummaries,
 ) -> Result<Snapshot, CountError> {
     let mut store = QueueStore::open(connections, loaded).await?;
     let (queues, coverage) = match name {
-        Some(name) => (store.count_named(name).await?, Coverage::All),
-        None => store.count(Purpose::Request).await?,
+        Some(name) => (store.count_named(name, summaries).await?, Coverage::All),
+        None => store.count(Purpose::Request, summaries).await?,
     };
     Ok(Snapshot {
         coverage,

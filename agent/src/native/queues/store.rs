@@ -13,9 +13,9 @@ use redis::{AsyncCommands as _, Pipeline, RedisError};
 use super::CountError;
 use super::backlog::{Conditions, Queue, split_name};
 use super::candidates::candidates;
-use super::count_limit::{self, Coverage, Purpose};
+use super::count_limit::{self, Coverage};
 use crate::bullmq::finder::{MAX_NAME, QueueFinder};
-use crate::bullmq::queue_state;
+use crate::bullmq::queue_state::{self, EventSummaries};
 use crate::config::files::LoadedConfig;
 use crate::limits;
 use crate::log::OrLog as _;
@@ -35,6 +35,15 @@ pub(super) const JOBS_ARE_MOVING: &str =
 /// Returns the key of the hash. A move of the role leaves it behind, like all keys of agents.
 pub(crate) fn list_key(prefix: &str) -> String {
     format!("{prefix}:cabloy-agent:queues")
+}
+
+/// Reason for a count.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Purpose {
+    /// Somebody has asked for it.
+    Request,
+    /// The leader repeats it all day.
+    Watch,
 }
 
 /// Queues of the app on their server.
@@ -113,29 +122,37 @@ impl<'a> QueueStore<'a> {
     pub(super) async fn count(
         &mut self,
         purpose: Purpose,
+        summaries: &EventSummaries,
     ) -> Result<(Vec<Queue>, Coverage), CountError> {
         let mut entries = self.entries().await?;
         let mark = entries.remove(SEARCHED).ok_or(CountError::NotSearched)?;
         let connection = &self.client.connection;
-        let limited = count_limit::apply(connection, &self.config.prefix, &mut entries, purpose);
+        let limited = count_limit::apply(connection, &self.config.prefix, &mut entries);
         let mut coverage = limited.await.map_err(|error| self.error(&error))?;
         if mark != EMPTY {
             coverage = Coverage::Part;
         }
-        Ok((self.count_entries(entries, purpose).await?, coverage))
+        Ok((
+            self.count_entries(entries, purpose, summaries).await?,
+            coverage,
+        ))
     }
 
     /// Counts the jobs of the queues that people know under `name`, and of no others.
-    pub(super) async fn count_named(&mut self, name: &str) -> Result<Vec<Queue>, CountError> {
+    pub(super) async fn count_named(
+        &mut self,
+        name: &str,
+        summaries: &EventSummaries,
+    ) -> Result<Vec<Queue>, CountError> {
         let entries = self.entries().await?;
         if !entries.contains_key(SEARCHED) {
             return Err(CountError::NotSearched);
         }
         let named = self.named(name, entries).await?;
-        if named.len() > Purpose::Request.max_queues() {
+        if named.len() > limits::counted_queues() {
             return Err(self.error(&limits::exceeded("the number of tenants is").into()));
         }
-        self.count_entries(named, Purpose::Request).await
+        self.count_entries(named, Purpose::Request, summaries).await
     }
 
     /// Returns those of the `entries` that people know under `name`, and such queues that the hash lacks so far.
@@ -165,6 +182,7 @@ impl<'a> QueueStore<'a> {
         &mut self,
         entries: BTreeMap<String, String>,
         purpose: Purpose,
+        summaries: &EventSummaries,
     ) -> Result<Vec<Queue>, CountError> {
         let names: Vec<_> = entries.keys().map(String::as_str).collect();
         let reads_events = |queue: &str| match purpose {
@@ -173,8 +191,14 @@ impl<'a> QueueStore<'a> {
             Purpose::Watch => !self.is_schedule_queue(queue),
         };
         let connection = &self.client.connection;
-        let counted =
-            queue_state::count(connection, &self.config.prefix, &names, reads_events).await;
+        let counted = queue_state::count(
+            connection,
+            &self.config.prefix,
+            &names,
+            reads_events,
+            summaries,
+        )
+        .await;
         let counted = counted.map_err(|error| self.error(&error))?;
 
         let mut queues = Vec::with_capacity(counted.len());

@@ -18,12 +18,14 @@ use jiff::Timestamp;
 use super::CountError;
 use super::backlog::stuck_and_failing::{failing_warnings, stuck_warning};
 use super::backlog::{self, Queue};
-use super::count_limit::{Coverage, Purpose};
+use super::count_limit::Coverage;
+use super::endpoint::QueueCache;
 use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
-use super::store::{EMPTY, QueueStore, SEARCHED};
+use super::store::{EMPTY, Purpose, QueueStore, SEARCHED};
 use crate::bullmq::finder::QueueFinder;
+use crate::bullmq::queue_state::EventSummaries;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::limits;
@@ -41,12 +43,14 @@ const MAX_WARNINGS: usize = 20;
 /// Duty that watches the queues.
 pub(crate) struct QueueWatch {
     connections: Arc<RoleConnections>,
+    event_summaries: Arc<EventSummaries>,
 }
 
 impl QueueWatch {
-    pub(crate) fn new(pod: &Pod) -> Self {
+    pub(crate) fn new(pod: &Pod, cache: &QueueCache) -> Self {
         Self {
             connections: Arc::clone(&pod.connections),
+            event_summaries: Arc::clone(&cache.event_summaries),
         }
     }
 }
@@ -105,7 +109,7 @@ impl Duty for QueueWatch {
         round: Round<'_>,
     ) -> Report<QueueFindings> {
         let last_round_failed = std::mem::take(&mut state.last_round_failed);
-        match poll(&self.connections, round.loaded, state, round.term.time()).await {
+        match poll(self, round.loaded, state, round.term.time()).await {
             Ok(report) => report,
             Err(CountError::NotWatched) => Next::AfterEdit.into(),
             Err(CountError::NotSearched) => Next::Within(SHORT_INTERVAL).into(),
@@ -127,17 +131,18 @@ impl Duty for QueueWatch {
 
 /// Does one round. Returns the counts of all queues, summed over their tenants, and their problems.
 async fn poll(
-    connections: &RoleConnections,
+    watch: &QueueWatch,
     loaded: &LoadedConfig,
     state: &mut WatchState,
     now: Timestamp,
 ) -> Result<Report<QueueFindings>, CountError> {
     let framework = loaded.file.app.framework;
+    let connections = &watch.connections;
     let mut store = QueueStore::open(connections, loaded).await?;
 
     // A full server takes no new names, but the known queues can still be counted.
     let searched = continue_search(state, &mut store, loaded).await;
-    let (mut queues, coverage) = match store.count(Purpose::Watch).await {
+    let (mut queues, coverage) = match store.count(Purpose::Watch, &watch.event_summaries).await {
         Ok(counted) => counted,
         Err(error) => {
             // A failed search comes first, because it may be why the hash has no names.
@@ -156,7 +161,7 @@ async fn poll(
     let removed = remove_old_jobs(&mut store, state.finder.names(), &queues, loaded).await;
 
     if coverage != Coverage::All {
-        let error = CountError::TooMany(Purpose::Watch.max_queues());
+        let error = CountError::TooMany(limits::counted_queues());
         problems.push(queue_problem(loaded, "counted", &error));
     }
     for (verb, result) in [
