@@ -118,7 +118,7 @@ fn add_goals(section: &mut Section) {
         (POLL, "a poll of the guard takes less than 2,000 ms"),
         (ROLLOUT_POLL, "so does one during a rollout"),
     ] {
-        let reason = "each step takes a round trip for 250 tenants".to_owned();
+        let reason = "each step takes a round trip for 500 tenants".to_owned();
         section.below(goal, section.median(what, &worst), 2_000.0, reason);
     }
     section.at_least(

@@ -55,9 +55,7 @@ local function read_active(queue, root)
 end
 
 --- Adds the limits that hold waiting jobs back. The key `limiter` counts the jobs of the present period.
-local function add_limits(queue, root)
-    local meta = read({}, 'HMGET', root .. 'meta', 'concurrency', 'max')
-    local concurrency, max = tonumber(meta[1]), tonumber(meta[2])
+local function add_limits(queue, root, concurrency, max)
     if concurrency and concurrency >= 0 and concurrency < queue.waiting + queue.active then
         queue.concurrency, queue.limit = math.ceil(concurrency), 'Concurrency'
     end
@@ -248,7 +246,7 @@ local function add_failures(queue, root, reads_events, has_events, summary)
   if seen.failures > queue.failedLastHour then
     queue.failedLastHour, queue.moreFailed = seen.failures, not is_complete
   end
-  queue.lacksEvents = not in_events
+  queue.lacksEvents = not in_events or nil
   if not seen.last then return end
 
   queue.failedAt, queue.failedReason = seen.last.at, ends(seen.last.reason, MAX_REASON)
@@ -263,31 +261,58 @@ local function add_failures(queue, root, reads_events, has_events, summary)
   end
 end
 
-local function count(root, reads_events, summary)
-    local queue, oldest = {waiting = 0, next = ''}, nil
-    local function add(jobs, id, since)
-        queue.waiting = queue.waiting + jobs
-        queue.next = queue.next .. ' ' .. string.sub(id, 1, 256)
-        oldest = since and math.min(since, oldest or since) or oldest
+--- Adds jobs that wait for a worker. `id` is the next of them, which became due at `since`.
+local function add_waiting(queue, jobs, id, since)
+    queue.waiting = queue.waiting + jobs
+    queue.next = queue.next .. ' ' .. string.sub(id, 1, 256)
+    if since then
+        queue.oldestSeconds = math.max(queue.oldestSeconds or 0, math.floor((now - since) / 1000))
     end
-    for _, list in ipairs({'wait', 'paused'}) do
-        local jobs, id = read(0, 'LLEN', root .. list), nil
-        -- Workers take from the end. Before version 5, a marker there wakes them for delayed jobs.
-        -- Jobs with a priority or `lifo` pass it.
-        for _, member in ipairs(jobs > 0 and read({}, 'LRANGE', root .. list, '-200', '-1') or {}) do
-            if member == '0' or string.sub(member, 1, 2) == '0:' then
-                jobs = jobs - 1
-            else
-                id = member
-            end
-        end
-        if id then
-            add(jobs, id, read_next(queue, root, id))
+end
+
+local function add_list(queue, root, list)
+    local jobs, id = read(0, 'LLEN', root .. list), nil
+    if jobs == 0 then
+        return
+    end
+    -- Workers take from the end. Before version 5, a marker there wakes them for delayed jobs.
+    -- Jobs with a priority or `lifo` pass it.
+    for _, member in ipairs(read({}, 'LRANGE', root .. list, '-200', '-1')) do
+        if member == '0' or string.sub(member, 1, 2) == '0:' then
+            jobs = jobs - 1
+        else
+            id = member
         end
     end
+    if id then
+        add_waiting(queue, jobs, id, read_next(queue, root, id))
+    end
+end
+
+local function add_rare_states(queue, root)
+    add_list(queue, root, 'paused')
     local first = read({}, 'ZRANGE', root .. 'prioritized', '0', '0')[1]
     if first then
-        add(read(0, 'ZCARD', root .. 'prioritized'), first, read_next(queue, root, first))
+        add_waiting(queue, read(0, 'ZCARD', root .. 'prioritized'), first, read_next(queue, root, first))
+    end
+    queue.waitingChildren = read(0, 'ZCARD', root .. 'waiting-children')
+    queue.active = read(0, 'LLEN', root .. 'active')
+    if queue.active > 0 then
+        read_active(queue, root)
+        -- The job of a dead worker stays active, but its lock expires.
+        local newest = read(false, 'LINDEX', root .. 'active', '0')
+        queue.hasWorker = newest and read(0, 'EXISTS', root .. newest .. ':lock') == 1
+    end
+end
+
+local NUMBERS = {'waiting', 'active', 'delayed', 'completed', 'failed', 'failedLastHour'}
+
+local function count(root, reads_events, summary)
+    local queue = {waiting = 0, next = '', active = 0, delayed = 0, completed = 0, failed = 0, failedLastHour = 0}
+    add_list(queue, root, 'wait')
+    -- At any moment, most tenants have none of these keys. One command shows that.
+    if read(0, 'EXISTS', root .. 'paused', root .. 'prioritized', root .. 'waiting-children', root .. 'active') > 0 then
+        add_rare_states(queue, root)
     end
     -- Without a worker, due jobs stay here. A score is the time in ms times 4096, plus a counter.
     queue.delayed = read(0, 'ZCARD', root .. 'delayed')
@@ -295,30 +320,21 @@ local function count(root, reads_events, summary)
     if due > 0 then
         local job = read({}, 'ZRANGE', root .. 'delayed', 0, 0, 'WITHSCORES')
         queue.delayed = queue.delayed - due
-        add(due, job[1], math.floor(tonumber(job[2]) / 4096))
+        add_waiting(queue, due, job[1], math.floor(tonumber(job[2]) / 4096))
     end
-    queue.oldestSeconds = oldest and math.floor(math.max(0, now - oldest) / 1000)
-    local meta = read({}, 'HMGET', root .. 'meta', 'paused', 'opts.maxLenEvents')
-    queue.paused = meta[1] and true or false
+    local meta = read({}, 'HMGET', root .. 'meta', 'paused', 'opts.maxLenEvents', 'concurrency', 'max')
+    queue.paused = meta[1] and true or nil
     local has_events = not reads_events or meta[2] or read(0, 'EXISTS', root .. 'events') == 1
-    queue.active = read(0, 'LLEN', root .. 'active')
-    if queue.active > 0 then
-        read_active(queue, root)
-    end
-    -- The job of a dead worker stays active, but its lock expires.
-    local newest = queue.active > 0 and read(false, 'LINDEX', root .. 'active', 0)
-    queue.hasWorker = newest and read(0, 'EXISTS', root .. newest .. ':lock') == 1
     if queue.waiting > 0 and not queue.paused then
-        add_limits(queue, root)
+        add_limits(queue, root, tonumber(meta[3]), tonumber(meta[4]))
     end
-    queue.waitingChildren = read(0, 'ZCARD', root .. 'waiting-children')
     queue.completed = read(0, 'ZCARD', root .. 'completed')
     queue.failed = read(0, 'ZCARD', root .. 'failed')
     queue.failedLastHour = queue.failed > 0 and read(0, 'ZCOUNT', root .. 'failed', HOUR_AGO, '+inf') or 0
     add_failures(queue, root, reads_events, has_events, summary)
-    -- Most fields of most queues are empty, and writing a number is slow.
-    for field, value in pairs(queue) do
-        if value == 0 or value == false or value == '' then queue[field] = nil end
+    -- Most numbers of most queues are 0, and writing one is slow.
+    for _, field in ipairs(NUMBERS) do
+        if queue[field] == 0 then queue[field] = nil end
     end
     return cjson.encode(queue)
 end

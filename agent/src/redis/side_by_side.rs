@@ -11,7 +11,7 @@ use redis::RedisResult;
 use super::dial::Connection;
 
 /// Maximum number of steps that wait for Redis. Their replies may arrive together, so each should be small.
-const MAX_STEPS: usize = 250;
+const MAX_STEPS: usize = 500;
 
 /// Runs the steps, and yields their results in their order. A dropped stream starts no more steps.
 pub(crate) fn run<'a, Step>(

@@ -262,25 +262,22 @@ impl QueueReport {
     #[must_use]
     pub fn new(counts: impl IntoIterator<Item = QueueCounts>, by_tenant: bool) -> Self {
         let mut rows = BTreeMap::<_, QueueCounts>::new();
-        for queue in counts {
-            let name = queue.name.clone();
-            let tenant = if by_tenant {
-                queue.tenant.clone()
-            } else {
-                None
-            };
-            let empty = || QueueCounts {
-                name: name.clone(),
-                tenant: tenant.clone(),
-                ..QueueCounts::default()
-            };
-            rows.entry((name.clone(), tenant.clone()))
-                .or_insert_with(empty)
+        for mut queue in counts {
+            let tenant = queue.tenant.take().filter(|_| by_tenant);
+            rows.entry((std::mem::take(&mut queue.name), tenant))
+                .or_default()
                 .add(queue);
         }
 
-        let mut queues: Vec<_> = rows.into_values().collect();
-        queues.sort_by_key(|queue| (queue.stuck.is_empty(), Reverse(queue.waiting)));
+        let mut queues: Vec<_> = rows
+            .into_iter()
+            .map(|((name, tenant), sum)| QueueCounts {
+                name,
+                tenant,
+                ..sum
+            })
+            .collect();
+        queues.sort_by_cached_key(|queue| (queue.stuck.is_empty(), Reverse(queue.waiting)));
         Self {
             backlog: queues.iter().map(|queue| queue.backlog).sum(),
             queues,

@@ -34,7 +34,7 @@ const EVENTS_PER_READ: usize = 1_000;
 const MAX_EVENT_READS: usize = 20;
 
 /// Maximum number of queues whose schedules one reply lists.
-const QUEUES_PER_READ: usize = 250;
+const QUEUES_PER_READ: usize = 1_000;
 
 /// Maximum number of jobs in one reply.
 const JOBS_PER_READ: usize = 100;
