@@ -324,10 +324,10 @@ pub fn job(fields: &serde_json::Value) -> cabloy_crds::job_report::Job {
 
 /// Returns the objects for namespace `shop` of a file that has a resource and `object`.
 pub fn file_with(object: &str) -> crate::manifest::FileObjects {
-    use crate::manifest::{Grammar, Manifest};
+    use crate::manifest::Manifest;
 
     let text = format!("kind: CabloyCluster\nmetadata: {{name: shop}}\n---\n{object}\n");
-    Manifest::find(std::path::Path::new("f"), &text, None, Grammar::Kubectl)
+    Manifest::find(std::path::Path::new("f"), &text, None)
         .unwrap()
         .objects_in("shop", "shop")
 }

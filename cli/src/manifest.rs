@@ -5,7 +5,7 @@ mod scalar;
 mod syntax;
 mod yaml;
 
-pub use self::syntax::Grammar;
+pub use self::syntax::to_yaml;
 
 use std::io::{self, Read};
 use std::path::Path;
@@ -17,7 +17,8 @@ use cabloy_plan::{instead, read_file};
 use kube::Resource as _;
 use serde_json::json;
 
-use self::yaml::{Content, MAX_SIZE, Mistake, Node};
+use self::syntax::Mistake;
+use self::yaml::{Content, MAX_SIZE, Node};
 use crate::exit_code::Failure;
 
 /// Reason why a file has no resource to use.
@@ -67,7 +68,8 @@ pub fn text(file: &Path) -> io::Result<String> {
     source
         .take(2 * MAX_SIZE as u64 + 8)
         .read_to_end(&mut bytes)?;
-    Ok(yaml::decode(&bytes))
+    // A byte order mark selects another encoding, and bytes that are no text are replaced.
+    Ok(encoding_rs::UTF_8.decode(&bytes).0.into_owned())
 }
 
 /// Resource in a file.
@@ -114,7 +116,6 @@ impl Manifest {
         file: &Path,
         text: &str,
         app: Option<&str>,
-        grammar: Grammar,
     ) -> Result<Self, FindError> {
         let file = file.display().to_string();
         let at =
@@ -125,7 +126,7 @@ impl Manifest {
                 MAX_SIZE >> 20
             )));
         }
-        let documents = yaml::documents(text, grammar).map_err(|Mistake { line, message }| {
+        let documents = yaml::documents(text).map_err(|Mistake { line, message }| {
             let unquoted = location::unquoted(text, line).map(|message| (line, message));
             let (line, message) = unquoted
                 .or_else(|| location::full_width(text, line))

@@ -27,9 +27,9 @@ impl Output {
         match self {
             Self::Json => print_json(value),
             Self::Yaml => {
-                // Through JSON, so that both formats have the same shape. YAML would tag the variants of enums.
+                // Through JSON, so that both formats have the same shape.
                 let value = serde_json::to_value(value).map_err(anyhow::Error::from)?;
-                let yaml = serde_yaml::to_string(&value).map_err(anyhow::Error::from)?;
+                let yaml = crate::manifest::to_yaml(&value)?;
                 print_plain(yaml.trim_end());
                 Ok(())
             }

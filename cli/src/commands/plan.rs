@@ -82,7 +82,6 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
         args.path(),
         &text,
         args.cluster.app.as_deref(),
-        manifest::Grammar::Kubectl,
     )
     .map_err(|error| error.in_file(args.path()))?;
     let input = Input {
@@ -292,7 +291,7 @@ fn print_objects(prepared: &Prepared) -> Result<(), Failure> {
     let objects = prepared.config_maps.iter().map(serde_json::to_value);
     for object in objects.chain(patches) {
         let object = object.map_err(anyhow::Error::from)?;
-        let yaml = serde_yaml::to_string(&object).map_err(anyhow::Error::from)?;
+        let yaml = manifest::to_yaml(&object)?;
         terminal::print_plain(&format!("---\n{}", yaml.trim_end()));
     }
     Ok(())

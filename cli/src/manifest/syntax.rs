@@ -1,10 +1,17 @@
-//! Parses YAML. kubectl has the grammar of libyaml, which differs from YAML 1.2 in both directions.
+//! Reads and writes the syntax of YAML with a port of libyaml, whose grammar kubectl has.
+//!
+//! A parser of YAML 1.2 refuses files that kubectl reads, such as `tenants: [-]`, or a body in braces whose lines begin
+//! with tabs.
 
-use libyaml_safer::{EventData, MappingStyle, SequenceStyle};
-use serde_saphyr::granit_parser as granit;
+use std::io::Read as _;
 
-/// Maximum number of levels. It is above the limit of a resource, whose message names the field.
-pub(super) const MAX_DEPTH: usize = 200;
+use libyaml_safer::{
+    Emitter, Encoding, Event, MappingStyle, Mark, Parser, ScalarStyle, Scanner, SequenceStyle,
+    TokenData,
+};
+use serde_json::Value;
+
+use super::scalar;
 
 /// Mistake in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,229 +20,142 @@ pub(super) struct Mistake {
     pub message: String,
 }
 
-/// Selects which files are accepted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Grammar {
-    /// Those that kubectl reads.
-    Kubectl,
-    /// Also those that only YAML 1.2 allows. Released versions of `cabloy dev` accept them.
-    Any,
-}
-
-pub(super) enum Event {
-    Scalar {
-        text: String,
-        is_plain: bool,
-        anchor: Option<String>,
-        tag: Option<String>,
-    },
-    Alias(String),
-    /// Start of a list or map, with its anchor.
-    Start(Option<String>),
-    SequenceEnd,
-    MappingEnd,
-}
-
-/// Events with their lines. Nothing may be read after a mistake.
-pub(super) type Events<'a> = Box<dyn Iterator<Item = Result<(Event, usize), Mistake>> + 'a>;
-
-/// Returns the events of a parser that accepts the text. If none does, that of YAML 1.2 has the better messages.
-pub(super) fn events(text: &str, grammar: Grammar) -> Result<Events<'_>, Mistake> {
-    if may_have_bare_tag(text) {
-        return Ok(yaml_1_2_events(text));
-    }
-    let is_yaml_1_2 = yaml_1_2_events(text).all(|event| event.is_ok());
-    let refusal = || libyaml_events(text, grammar).find_map(Result::err);
-    if !is_yaml_1_2 && refusal().is_none() {
-        return Ok(libyaml_events(text, grammar));
-    }
-    if is_yaml_1_2
-        && grammar == Grammar::Kubectl
-        && let Some(refusal) = refusal()
-    {
-        return Err(refusal);
-    }
-    Ok(yaml_1_2_events(text))
-}
-
-/// Returns whether a comma may follow a tag, as in `[!a, b]`. The port of libyaml panics there.
-fn may_have_bare_tag(text: &str) -> bool {
-    text.split([' ', '\n', '"']).any(|word| {
-        word.rsplit_once(',')
-            .is_some_and(|(before, _)| before.contains('!'))
-    })
-}
-
-pub(super) fn yaml_1_2_events(text: &str) -> Events<'_> {
-    let name = |anchor: usize| (anchor != 0).then(|| anchor.to_string());
-    Box::new(
-        granit::Parser::new_from_str(text).filter_map(move |parsed| {
-            let (event, span) = match parsed {
-                Ok(parsed) => parsed,
-                Err(error) => {
-                    // The parser reads ahead in brackets, and has a limit of its own.
-                    let message = if error.info().contains("recursion limit") {
-                        too_deep()
-                    } else {
-                        format!("this is no valid YAML: {}", error.info())
-                    };
-                    return Some(Err(Mistake {
-                        line: error.marker().line(),
-                        message,
-                    }));
-                }
-            };
-            let event = match event {
-                granit::Event::Scalar {
-                    value,
-                    style,
-                    anchor_id,
-                    tag,
-                    ..
-                } => Event::Scalar {
-                    text: value.into_owned(),
-                    is_plain: matches!(style, granit::ScalarStyle::Plain { .. }),
-                    anchor: name(anchor_id),
-                    tag: tag.map(|tag| format!("{}{}", tag.handle(), tag.suffix())),
-                },
-                granit::Event::Alias { anchor_id, .. } => Event::Alias(anchor_id.to_string()),
-                granit::Event::SequenceStart { anchor_id, .. }
-                | granit::Event::MappingStart { anchor_id, .. } => Event::Start(name(anchor_id)),
-                granit::Event::SequenceEnd { .. } => Event::SequenceEnd,
-                granit::Event::MappingEnd { .. } => Event::MappingEnd,
-                _ => return None,
-            };
-            Some(Ok((event, span.start.line())))
-        }),
-    )
-}
-
-fn libyaml_events(text: &str, grammar: Grammar) -> Events<'_> {
-    let mut parser = libyaml_safer::Parser::new();
+/// Returns the events of a text. Nothing may be read after a mistake.
+pub(super) fn events(text: &str) -> Result<impl Iterator<Item = Result<Event, Mistake>>, Mistake> {
+    refuse_comma_after_tag(text)?;
+    let mut parser = Parser::new();
     // kubectl ends the last line too.
     let end = if text.ends_with('\n') { "" } else { "\n" };
-    parser.set_input(std::io::Read::chain(text.as_bytes(), end.as_bytes()));
-    let line = |mark: libyaml_safer::Mark| usize::try_from(mark.line + 1).unwrap_or(usize::MAX);
-    let refuse = |line, message| Some(Err(Mistake { line, message }));
-    // For each open list or map: whether it is written in brackets.
-    let mut in_brackets = Vec::new();
-
-    Box::new(parser.filter_map(move |parsed| {
-        let event = match parsed {
-            Ok(event) => event,
-            Err(error) => {
-                let message = format!(
-                    "kubectl cannot read this: {}: write values in quotes, and spaces instead of \
-                     tabs",
-                    error.problem()
-                );
-                return refuse(error.problem_mark().map_or(1, line), message);
-            }
-        };
-        let line = line(event.start_mark);
-        if grammar == Grammar::Kubectl && escapes_slash(text, &event) {
-            let message = r"kubectl cannot read \/ in YAML: write / alone";
-            return refuse(line, message.to_owned());
-        }
-        if in_brackets.len() > MAX_DEPTH {
-            return refuse(line, too_deep());
-        }
-
-        let event = match event.data {
-            EventData::Scalar {
-                value: text,
-                style,
-                anchor,
-                tag,
-                ..
-            } => {
-                let is_plain = style == libyaml_safer::ScalarStyle::Plain;
-                let is_in_brackets = in_brackets.last() == Some(&true);
-                // kubectl has an older libyaml.
-                if grammar == Grammar::Kubectl && is_plain && is_in_brackets && text.contains('?') {
-                    let message =
-                        "kubectl cannot read a ? inside brackets: write the value in quotes";
-                    return refuse(line, message.to_owned());
-                }
-                Event::Scalar {
-                    text,
-                    is_plain,
-                    anchor,
-                    tag,
-                }
-            }
-            EventData::Alias { anchor } => Event::Alias(anchor),
-            EventData::SequenceStart { anchor, style, .. } => {
-                in_brackets.push(style == SequenceStyle::Flow);
-                Event::Start(anchor)
-            }
-            EventData::MappingStart { anchor, style, .. } => {
-                in_brackets.push(style == MappingStyle::Flow);
-                Event::Start(anchor)
-            }
-            EventData::SequenceEnd => {
-                in_brackets.pop();
-                Event::SequenceEnd
-            }
-            EventData::MappingEnd => {
-                in_brackets.pop();
-                Event::MappingEnd
-            }
-            _ => return None,
-        };
-        Some(Ok((event, line)))
-    }))
+    parser.set_input(text.as_bytes().chain(end.as_bytes()));
+    Ok(parser.map(|event| event.map_err(|error| mistake(text, &error))))
 }
 
-/// Returns whether a scalar in double quotes has the escape `\/`, which the older libyaml of kubectl lacks.
-fn escapes_slash(text: &str, event: &libyaml_safer::Event) -> bool {
-    let EventData::Scalar {
-        style: libyaml_safer::ScalarStyle::DoubleQuoted,
-        ..
-    } = event.data
-    else {
-        return false;
+pub(super) fn line(mark: Mark) -> usize {
+    usize::try_from(mark.line + 1).unwrap_or(usize::MAX)
+}
+
+fn mistake(text: &str, error: &libyaml_safer::Error) -> Mistake {
+    // libyaml gives no line for a character that YAML forbids.
+    let is_forbidden = |character: char| character.is_control() && !character.is_whitespace();
+    let forbidden = || {
+        let index = text.lines().position(|line| line.contains(is_forbidden));
+        index.unwrap_or_default() + 1
     };
-    let offset = |mark: libyaml_safer::Mark| usize::try_from(mark.index).unwrap_or(usize::MAX);
-    let source = text.get(offset(event.start_mark)..offset(event.end_mark));
-    source.is_some_and(|source| source.replace(r"\\", "").contains(r"\/"))
-}
-
-pub(super) fn too_deep() -> String {
-    format!("the file has more than {MAX_DEPTH} levels: write flatter data")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn accepts(text: &str, grammar: Grammar) -> bool {
-        events(text, grammar).is_ok_and(|mut events| events.all(|event| event.is_ok()))
+    let context = match (error.context(), error.context_mark()) {
+        (Some(context), Some(mark)) => format!(" {context} from line {}", line(mark)),
+        _ => String::new(),
+    };
+    Mistake {
+        line: error.problem_mark().map_or_else(forbidden, line),
+        message: format!("this is no valid YAML: {}{context}", error.problem()),
     }
+}
 
-    #[test]
-    fn plan_accepts_what_kubectl_accepts_and_dev_what_any_release_accepted() {
-        for (text, kubectl_accepts) in [
-            ("a: {path: /x?y=1}", false),
-            ("a: /x?y=1", true),
-            (r#"a: "a\/b""#, false),
-            ("# 说明\r\n名称: [x, \"\\/\"]", false),
-            (r#"a: ["a\\/b", 'a\/b', a\/b] # "\/""#, true),
-            ("a: 1\n\t\nb: 2", false),
-            ("a: \"1m\"# often", true),
-            ("a:\n  b: {\n\t\"c\": 1\n}", true),
-            ("a: |\n  end", true),
-        ] {
-            assert_eq!(accepts(text, Grammar::Kubectl), kubectl_accepts, "{text}");
-            assert!(accepts(text, Grammar::Any), "{text}");
+/// The port panics at a tag that a comma follows, as in `[!a, b]`. With a space before each comma, it finds that tag.
+fn refuse_comma_after_tag(text: &str) -> Result<(), Mistake> {
+    if !text.contains('!') {
+        return Ok(());
+    }
+    let spaced = text.replace(',', " ,") + "\n";
+    let mut scanner = Scanner::new();
+    scanner.set_input(spaced.as_bytes());
+    for token in scanner.map_while(Result::ok) {
+        let end = usize::try_from(token.end_mark.index).unwrap_or(usize::MAX);
+        let has_comma = spaced.get(end..).is_some_and(|rest| rest.starts_with(" ,"));
+        if has_comma && matches!(token.data, TokenData::Tag { .. }) {
+            return Err(Mistake {
+                line: line(token.start_mark),
+                message: "a value that begins with ! needs quotes".to_owned(),
+            });
         }
     }
+    Ok(())
+}
 
-    proptest::proptest! {
-    #![proptest_config(proptest::prelude::ProptestConfig::with_cases(20_000))]
-    #[test]
-    fn dev_takes_all_that_plan_takes(text in r#"[-a1é:,?!&*%#|>'"\\\[\]{} \t\r\n]{0,12}"#) {
-    assert!(!accepts(&text, Grammar::Kubectl) || accepts(&text, Grammar::Any));
+/// Returns valid JSON as YAML with the same values and lines. YAML lacks escapes in pairs, such as `\ud83c\udf89`, and
+/// takes some characters for the end of a line.
+pub(super) fn from_json(json: &str) -> String {
+    let mut yaml = String::with_capacity(json.len());
+    let mut rest = json;
+    while let Some(first) = rest.chars().next() {
+        let pair = rest.get(..12).filter(|pair| pair.starts_with(r"\u"));
+        let pair = pair.and_then(|pair| serde_json::from_str::<char>(&format!("\"{pair}\"")).ok());
+        let (length, escaped) = match first {
+            '\\' if pair.is_some() => (12, pair),
+            '\\' => (2, None),
+            '\x7f'.. => (first.len_utf8(), Some(first)),
+            _ => (1, None),
+        };
+        let (part, after) = rest.split_at(length);
+        match escaped {
+            Some(character) => yaml.extend([r"\U", &format!("{:08x}", u32::from(character))]),
+            // YAML allows no tab before the first brace.
+            None if first == '\t' => yaml.push(' '),
+            None => yaml.push_str(part),
+        }
+        rest = after;
     }
+    yaml
+}
+
+/// Returns a document that kubectl reads as this value.
+///
+/// # Errors
+/// The emitter refuses an event.
+pub fn to_yaml(value: &Value) -> anyhow::Result<String> {
+    let mut events = vec![
+        Event::stream_start(Encoding::Utf8),
+        Event::document_start(None, &[], true),
+    ];
+    add_value(&mut events, value);
+    events.push(Event::document_end(true));
+
+    let mut bytes = Vec::new();
+    let mut emitter = Emitter::new();
+    emitter.set_output_string(&mut bytes);
+    emitter.set_unicode(true);
+    emitter.set_width(-1);
+    for event in events {
+        emitter.emit(event)?;
     }
+    emitter.flush()?;
+    Ok(String::from_utf8(bytes)?)
+}
+
+fn add_value(events: &mut Vec<Event>, value: &Value) {
+    match value {
+        Value::Array(items) => {
+            events.push(Event::sequence_start(None, None, true, SequenceStyle::Any));
+            for item in items {
+                add_value(events, item);
+            }
+            events.push(Event::sequence_end());
+        }
+        Value::Object(fields) => {
+            events.push(Event::mapping_start(None, None, true, MappingStyle::Any));
+            for (key, field) in fields {
+                events.push(string(key));
+                add_value(events, field);
+            }
+            events.push(Event::mapping_end());
+        }
+        Value::String(text) => events.push(string(text)),
+        word => events.push(styled(&word.to_string(), ScalarStyle::Plain)),
+    }
+}
+
+fn string(text: &str) -> Event {
+    let stays_text = text != "<<" && scalar::plain(text).is_ok_and(|value| value.is_string());
+    let style = if text.contains('\n') {
+        ScalarStyle::Literal
+    } else if stays_text {
+        ScalarStyle::Any
+    } else {
+        ScalarStyle::SingleQuoted
+    };
+    styled(text, style)
+}
+
+fn styled(text: &str, style: ScalarStyle) -> Event {
+    Event::scalar(None, None, text, true, true, style)
 }

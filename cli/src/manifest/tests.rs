@@ -21,7 +21,7 @@ spec:
 ";
 
 fn find(text: &str, app: Option<&str>) -> Result<Manifest, String> {
-    Manifest::find(Path::new("f"), text, app, Grammar::Kubectl).map_err(|error| error.to_string())
+    Manifest::find(Path::new("f"), text, app).map_err(|error| error.to_string())
 }
 
 fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, String> {
@@ -30,8 +30,14 @@ fn read(text: &str, app: Option<&str>) -> Result<CabloyCluster, String> {
         .map_err(|errors| errors.join("\n"))
 }
 
+fn decode(bytes: &[u8]) -> String {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, bytes).unwrap();
+    text(file.path()).unwrap()
+}
+
 fn value(text: &str) -> Result<Value, String> {
-    let documents = yaml::documents(text, Grammar::Kubectl).map_err(|mistake| mistake.message)?;
+    let documents = yaml::documents(text).map_err(|mistake| mistake.message)?;
     Ok(json!(*documents[0]))
 }
 
@@ -58,10 +64,10 @@ fn each_encoding_gives_the_same_text() {
     let little: Vec<_> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let big: Vec<_> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
     for bytes in [text.as_bytes(), &little, &big] {
-        assert_eq!(yaml::decode(bytes), "a: 上海");
+        assert_eq!(decode(bytes), "a: 上海");
     }
     assert_eq!(
-        value(&yaml::decode(b"a: 1 # \xc9\xcf\xba\xa3")),
+        value(&decode(b"a: 1 # \xc9\xcf\xba\xa3")),
         Ok(json!({ "a": 1 }))
     );
 }
@@ -84,6 +90,39 @@ fn words_and_numbers_mean_what_they_mean_in_kubectl() {
             .unwrap()[2..],
         [json!({ "x": 1, "z": 1, "w": 3 }), json!({ "<<": 1 })]
     );
+}
+
+#[test]
+fn what_kubectl_reads_has_its_values_also_if_yaml_1_2_refuses_it() {
+    for (text, expected) in [
+        ("a: [-, b]", json!(["-", "b"])),
+        ("a: \"1m\"# often", json!("1m")),
+        ("a:\n  b: {\n\t\"c\": 1\n}", json!({"b": {"c": 1}})),
+        ("a: |\n  end", json!("end\n")),
+        ("a: [hi!, '!b,'] # !c, d", json!(["hi!", "!b,"])),
+        ("a: {path: /x?y=1}", json!({"path": "/x?y=1"})),
+        (
+            "\t{\"a\": \"\\ud83c\\udf89\\u00e9\\u0041 \\\\ud83c \\/ \u{2028} \u{7f}\"}",
+            json!("🎉éA \\ud83c / \u{2028} \u{7f}"),
+        ),
+    ] {
+        assert_eq!(value(text).unwrap()["a"], expected, "{text}");
+    }
+}
+
+proptest::proptest! {
+    #![proptest_config(proptest::prelude::ProptestConfig::with_cases(5_000))]
+
+    #[test]
+    fn no_text_causes_a_panic(text in r#"[-a1é:,?!&*%#|>'"\\\[\]{} \t\r\n]{0,12}"#) {
+        let _ = yaml::documents(&text);
+    }
+
+    #[test]
+    fn printed_yaml_has_the_same_values(text in r#"[-onO01é🎉:,.~<!#'"\\\[{ \t\r\n]{0,6}"#) {
+        let object = json!({ &text: [&text, {}, [], null, 1.5, true] });
+        assert_eq!(value(&to_yaml(&object).unwrap()), Ok(object));
+    }
 }
 
 #[test]
@@ -168,6 +207,8 @@ fn a_mistake_is_reported_with_its_line_and_what_to_write() {
             "{name: Shop}",
             "f:3: metadata.name: must be lower-case",
         ),
+        ("{name: web}", "!a, b", "f:8: a value that begins with ! needs quotes"),
+        ("port: 3000", "port: 3000\u{1b}", "f:7: this is no valid YAML"),
         (
             "{name: web}",
             "{name: {{ .Values.name }}}",

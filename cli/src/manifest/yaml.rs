@@ -1,17 +1,20 @@
 //! Reads YAML and JSON as kubectl does, and remembers the line of each value.
 //!
-//! [`syntax`] has the parsers. Their deserializers are not used: they cannot tell the line of a value in a body, and
-//! give words such as `yEs` another meaning than kubectl.
+//! The deserializers of YAML libraries cannot do that. They do not tell the line of a value in a body, and give words
+//! such as `yEs` or `0644` another meaning than kubectl.
 
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
+use libyaml_safer::{EventData, ScalarStyle};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, value::RawValue};
 
 use super::scalar;
-pub(super) use super::syntax::Mistake;
-use super::syntax::{self, Event, Grammar, MAX_DEPTH, too_deep};
+use super::syntax::{self, Mistake};
+
+/// Maximum number of levels. It is above the limit of a resource, whose message names the field.
+const MAX_DEPTH: usize = 200;
 
 /// Maximum size of a file, and of all its values with aliases replaced.
 pub(super) const MAX_SIZE: usize = 16 << 20;
@@ -70,20 +73,7 @@ impl Serialize for Node {
     }
 }
 
-/// Returns the text of a file. Its byte order mark selects the encoding, and bytes that are no text are replaced.
-pub(super) fn decode(bytes: &[u8]) -> String {
-    let utf_16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
-    }
-}
-
-pub(super) fn documents(text: &str, grammar: Grammar) -> Result<Vec<Rc<Node>>, Mistake> {
+pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Mistake> {
     let mut reader = Reader::default();
     // JSON objects need no `---` between them.
     let objects = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
@@ -93,12 +83,12 @@ pub(super) fn documents(text: &str, grammar: Grammar) -> Result<Vec<Rc<Node>>, M
             for object in objects {
                 let (before, after) =
                     rest.split_at(rest.len() - rest.trim_start().len() + object.get().len());
-                reader.read(syntax::yaml_1_2_events(before))?;
+                reader.read(&syntax::from_json(before))?;
                 reader.lines_before += before.matches('\n').count();
                 rest = after;
             }
         }
-        _ => reader.read(syntax::events(text, grammar)?)?,
+        _ => reader.read(text)?,
     }
     Ok(reader.documents)
 }
@@ -115,27 +105,30 @@ struct Reader {
 }
 
 impl Reader {
-    fn read(&mut self, events: syntax::Events<'_>) -> Result<(), Mistake> {
-        for event in events {
-            let (event, line) = event.map_err(|Mistake { line, message }| Mistake {
-                line: self.lines_before + line,
-                message,
-            })?;
-            self.take(event, self.lines_before + line)?;
+    fn read(&mut self, text: &str) -> Result<(), Mistake> {
+        let lines_before = self.lines_before;
+        let in_file = |Mistake { line, message }| Mistake {
+            line: lines_before + line,
+            message,
+        };
+        for event in syntax::events(text).map_err(in_file)? {
+            let event = event.map_err(in_file)?;
+            self.take(event.data, lines_before + syntax::line(event.start_mark))?;
         }
         Ok(())
     }
 
-    fn take(&mut self, event: Event, line: usize) -> Result<(), Mistake> {
+    fn take(&mut self, event: EventData, line: usize) -> Result<(), Mistake> {
         let mistake = |message: String| Mistake { line, message };
         let (node, anchor, size) = match event {
-            Event::Scalar {
-                text,
-                is_plain,
+            EventData::Scalar {
+                value: text,
+                style,
                 anchor,
                 tag,
+                ..
             } => {
-                let content = content(&text, is_plain, tag.as_deref()).map_err(mistake)?;
+                let content = content(&text, style, tag.as_deref()).map_err(mistake)?;
                 let size = text.len() + VALUE_SIZE;
                 (
                     Rc::new(Node {
@@ -149,26 +142,27 @@ impl Reader {
                     size,
                 )
             }
-            Event::Alias(anchor) => {
+            EventData::Alias { anchor } => {
                 let node = self.anchors.get(&anchor).cloned().ok_or_else(|| {
                     mistake("an alias must come after the end of its anchor".into())
                 })?;
                 let size = node.size;
                 (node, None, size)
             }
-            Event::Start(anchor) => {
+            EventData::SequenceStart { anchor, .. } | EventData::MappingStart { anchor, .. } => {
                 self.open.push((line, anchor, Vec::new()));
                 return self.check_depth(0).map_err(mistake);
             }
-            Event::SequenceEnd | Event::MappingEnd => {
+            EventData::SequenceEnd | EventData::MappingEnd => {
                 let (line, anchor, nodes) = self.open.pop().unwrap_or_default();
-                let is_map = matches!(event, Event::MappingEnd);
+                let is_map = matches!(event, EventData::MappingEnd);
                 (
                     Rc::new(collection(line, nodes, is_map)?),
                     anchor,
                     VALUE_SIZE,
                 )
             }
+            _ => return Ok(()),
         };
         self.check_depth(node.depth).map_err(mistake)?;
         self.size += size;
@@ -191,13 +185,14 @@ impl Reader {
 
     fn check_depth(&self, below: usize) -> Result<(), String> {
         if self.open.len() + below > MAX_DEPTH {
-            return Err(too_deep());
+            return Err(format!("the file has more than {MAX_DEPTH} levels: write flatter data"));
         }
         Ok(())
     }
 }
 
-fn content(text: &str, is_plain: bool, tag: Option<&str>) -> Result<Content, String> {
+fn content(text: &str, style: ScalarStyle, tag: Option<&str>) -> Result<Content, String> {
+    let is_plain = style == ScalarStyle::Plain;
     let value = match tag.map(|tag| tag.strip_prefix("tag:yaml.org,2002:")) {
         None if is_plain && text == "<<" => return Ok(Content::Merge),
         None if is_plain => scalar::plain(text)?,

@@ -1,5 +1,5 @@
-//! Gives generated files to `cabloy plan --offline`, and to kubectl with a real API server and operator. Both must
-//! accept or both must refuse each file, and the objects must be equal.
+//! Gives generated files to `cabloy plan --offline`, and to kubectl with a real API server and operator. If kubectl
+//! can parse a file, both must accept or both must refuse it, and the objects must be equal.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -208,6 +208,8 @@ async fn compare(seeds: std::ops::Range<u64>) {
             let cluster = in_a_cluster(stage, &name, &file).await;
             let difference = match (&laptop, &cluster) {
                 (Err(_), Err(_)) => None,
+                // kubectl has an older libyaml, which lacks the escape `\/`.
+                (Ok(_), Err(refusal)) if refusal.contains("found unknown escape character") => None,
                 (Ok(ours), Ok(theirs)) => (ours != theirs).then(|| {
                     let lines = |maps| format!("{:#}", json!(maps));
                     let ours = lines(ours);

@@ -282,7 +282,7 @@ mod tests {
 
     fn file(text: &str) -> AgentFile {
         let mut cluster =
-            manifest::Manifest::find("f".as_ref(), text, None, manifest::Grammar::Any)
+            manifest::Manifest::find("f".as_ref(), text, None)
                 .unwrap()
                 .cluster()
                 .unwrap();

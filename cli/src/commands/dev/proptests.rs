@@ -185,7 +185,7 @@ proptest! {
             "apiVersion": "cabloy.io/v1alpha1", "kind": "CabloyCluster", "metadata": {"name": "shop"}, "spec": spec
         });
         let laptop = Laptop { secrets_dir: None, notify_dir: None, host: None, port: None, redis: None, runs_commands: true, started: "now".into() };
-        let session = match Session::start("shop.yaml".as_ref(), &serde_yaml::to_string(&resource).unwrap(), None, laptop) {
+        let session = match Session::start("shop.yaml".as_ref(), &crate::manifest::to_yaml(&resource).unwrap(), None, laptop) {
             Ok(session) => session,
             Err(refusal) => return Err(TestCaseError::reject(refusal.join("; "))),
         };

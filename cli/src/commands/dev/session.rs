@@ -269,7 +269,7 @@ fn read(
     text: &str,
     app: Option<&str>,
 ) -> Result<(CabloyCluster, FileNotes), Vec<String>> {
-    let manifest = Manifest::find(path, text, app, crate::manifest::Grammar::Any)
+    let manifest = Manifest::find(path, text, app)
         .map_err(|error| vec![error.to_string()])?;
     let mut cluster = manifest.laptop_cluster()?;
     let namespace = &mut cluster.metadata.namespace;
