@@ -13,21 +13,10 @@ const UNNAMED_ZONE: &str = "local time";
 
 /// Returns the time zone of this computer.
 pub fn local_zone() -> TimeZone {
-    let named = std::env::var("TZ").ok().filter(|name| !name.is_empty());
-    let zone = match named {
-        Some(name) => TimeZone::get(name.trim_start_matches(':')).ok(),
-        None => system_zone(),
-    };
-    zone.unwrap_or(TimeZone::UTC)
-}
-
-fn system_zone() -> Option<TimeZone> {
-    let file = std::fs::canonicalize("/etc/localtime").ok()?;
-    let path = file.to_string_lossy();
-    let name = path
-        .rsplit_once("zoneinfo/")
-        .map_or(UNNAMED_ZONE, |(_, name)| name.trim_start_matches("Etc/"));
-    TimeZone::tzif(name, &std::fs::read(&file).ok()?).ok()
+    // Debian calls UTC `Etc/UTC`.
+    let zone = TimeZone::try_system().ok();
+    zone.filter(|zone| zone.iana_name() != Some("Etc/UTC"))
+        .unwrap_or(TimeZone::UTC)
 }
 
 /// Returns the name of a zone, such as `Asia/Shanghai`.

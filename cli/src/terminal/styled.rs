@@ -7,6 +7,8 @@ use std::fmt;
 use std::io::Write as _;
 use std::ops::{Deref, Range};
 
+use unicode_width::UnicodeWidthStr as _;
+
 use super::sanitize;
 
 /// Space between two columns.
@@ -51,7 +53,7 @@ impl Styled {
         let width = |column: usize| {
             rows.iter()
                 .filter_map(|row| row.get(column))
-                .map(|cell| cell.chars().count())
+                .map(|cell| cell.width())
                 .max()
                 .unwrap_or_default()
         };
@@ -61,7 +63,7 @@ impl Styled {
             let mut line = Self::default();
             for (cell, width) in row.iter().zip(&widths) {
                 line.push(cell.clone());
-                line.push(" ".repeat(width + GAP - cell.chars().count()));
+                line.push(" ".repeat(width + GAP - cell.width()));
             }
             line.trim_end_in_place();
             table.push(line.then("\n"));
@@ -136,6 +138,12 @@ impl fmt::Write for Styled {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_chinese_character_takes_two_columns() {
+        let rows = [["报表", "ok"], ["sync", "ok"]].map(|row| row.map(Styled::from).to_vec());
+        assert_eq!(&*Styled::table(&rows), "报表   ok\nsync   ok\n");
+    }
 
     #[test]
     fn only_a_marked_state_is_red_and_its_colour_takes_no_room_in_a_table() {
