@@ -26,7 +26,7 @@ use cabloy_plan::{AgentPod, PollResult, StoredCluster};
 use futures::StreamExt as _;
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
-use hyper_util::rt::TokioIo;
+use hyper_util::{client::legacy::Client, rt::TokioExecutor};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
     ResourceExt as _,
@@ -35,7 +35,6 @@ use kube::{
 use parking_lot::Mutex;
 use rand::RngExt as _;
 use tokio::{
-    net::TcpStream,
     sync::{Notify, Semaphore},
     task::JoinSet,
 };
@@ -267,9 +266,9 @@ fn target(pod: &Pod) -> Option<Target> {
 #[derive(Debug, thiserror::Error)]
 enum PollError {
     #[error("no connection: {0}")]
-    Connect(std::io::Error),
+    Connect(String),
     #[error("no HTTP: {0}")]
-    Http(#[from] hyper::Error),
+    Http(String),
     #[error("no request: {0}")]
     Request(#[from] hyper::http::Error),
     #[error("it answers {0}")]
@@ -280,6 +279,18 @@ enum PollError {
     TooLong,
     #[error("its answer is not understood: {0}")]
     Json(#[from] serde_json::Error),
+}
+
+impl From<hyper_util::client::legacy::Error> for PollError {
+    fn from(error: hyper_util::client::legacy::Error) -> Self {
+        let is_connect = error.is_connect();
+        let cause = anyhow::Error::from(error).root_cause().to_string();
+        if is_connect {
+            Self::Connect(cause)
+        } else {
+            Self::Http(cause)
+        }
+    }
 }
 
 async fn poll(address: SocketAddr, token: Option<&AgentToken>) -> Result<AgentStatus, String> {
@@ -302,33 +313,16 @@ pub async fn read_status(
 }
 
 async fn fetch(address: SocketAddr, token: Option<&AgentToken>) -> Result<AgentStatus, PollError> {
-    let stream = TcpStream::connect(address)
-        .await
-        .map_err(PollError::Connect)?;
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let mut request = Request::get("/status").header("host", address.to_string());
+    let mut request = Request::get(format!("http://{address}/status"));
     if let Some(token) = token {
         request = request.header(TOKEN_HEADER, token.expose());
     }
-    let request = request.body(Empty::<Bytes>::new())?;
-    let exchange = async move {
-        let response = sender.send_request(request).await?;
-        if response.status() != StatusCode::OK {
-            return Err(PollError::Answer(response.status()));
-        }
-        read(response.into_body()).await
-    };
-    // The exchange only proceeds while the connection is polled too. If the connection ends first, the answer can still
-    // be read.
-    tokio::pin!(exchange, connection);
-    tokio::select! {
-        answer = &mut exchange => answer,
-        result = &mut connection => match result {
-            Ok(()) => exchange.await,
-            Err(error) => Err(error.into()),
-        },
+    let client = Client::builder(TokioExecutor::new()).build_http();
+    let response = client.request(request.body(Empty::<Bytes>::new())?).await?;
+    if response.status() != StatusCode::OK {
+        return Err(PollError::Answer(response.status()));
     }
+    read(response.into_body()).await
 }
 
 /// Reads an answer.

@@ -7,18 +7,10 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
-use http::{HeaderValue, Request, Response, StatusCode, Uri, header};
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Bytes;
-use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::connect::HttpConnector;
+use http::{Method, Request, Response, Uri};
 use hyper_util::client::proxy::matcher::Intercept;
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+use reqwest::{Client, Proxy, redirect};
 use tokio_rustls::rustls;
-use tower::{BoxError, ServiceExt as _};
-use tracing::Instrument as _;
 
 use crate::redis::tls::Tls;
 
@@ -38,6 +30,20 @@ pub(crate) enum SendError {
     Timeout(String, u64),
     #[error("the connection to {0} broke: {1}")]
     Broken(String, String),
+}
+
+impl SendError {
+    fn new(place: &str, error: reqwest::Error) -> Self {
+        let (place, error) = (place.to_owned(), error.without_url());
+        let cause = root_cause(&error);
+        match cause.downcast_ref::<rustls::Error>() {
+            Some(cause) => Self::Tls(place, cause.clone()),
+            None if error.is_connect() || error.is_builder() => {
+                Self::Connect(place, cause.to_string())
+            }
+            None => Self::Broken(place, cause.to_string()),
+        }
+    }
 }
 
 /// Returns `host:port`, with the default port of the scheme if the address names none.
@@ -69,112 +75,71 @@ fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static)
 
 /// Sends a request on a new connection. Returns the start of the response.
 pub(crate) async fn send(
-    request: Request<Full<Bytes>>,
+    request: Request<Vec<u8>>,
     tls: &Tls,
     proxy: Option<&Intercept>,
     timeout: Duration,
 ) -> Result<Response<Vec<u8>>, SendError> {
-    let via_proxy = proxy.map(|proxy| format!(" through the proxy {}", host_port(proxy.uri())));
-    let host_port = host_port(request.uri()) + &via_proxy.unwrap_or_default();
-    let response = tokio::time::timeout(timeout, Box::pin(exchange(request, tls, proxy))).await;
-    let response =
-        response.map_err(|_| SendError::Timeout(host_port.clone(), timeout.as_secs()))?;
-    response.map_err(|error| {
-        let cause = root_cause(&*error);
-        match cause.downcast_ref::<rustls::Error>() {
-            Some(cause) => SendError::Tls(host_port, cause.clone()),
-            None if error.is::<hyper::Error>() => SendError::Broken(host_port, cause.to_string()),
-            None => SendError::Connect(host_port, cause.to_string()),
+    let server = host_port(request.uri());
+    let place = match proxy {
+        Some(proxy) => format!("{server} through the proxy {}", host_port(proxy.uri())),
+        None => server.clone(),
+    };
+    let needs_tunnel = proxy.is_some() && !is_plain(request.uri());
+    let failure = |error| SendError::new(&place, error);
+    let client = client(tls, proxy).map_err(failure)?;
+
+    let sent = async {
+        let sent = exchange(&client, request).await.map_err(failure);
+        // The library hides the status with which a proxy refuses a tunnel, such as 403 for a host that it forbids.
+        if needs_tunnel
+            && let Err(SendError::Connect(..)) = sent
+            && let tunnel = client.request(Method::CONNECT, format!("http://{server}"))
+            && let Ok(answer) = tunnel.send().await
+            && !answer.status().is_success()
+        {
+            let refusal = format!("the proxy answers {}", answer.status());
+            return Err(SendError::Connect(place.clone(), refusal));
         }
-    })
+        sent
+    };
+    let sent = tokio::time::timeout(timeout, Box::pin(sent)).await;
+    sent.map_err(|_| SendError::Timeout(place.clone(), timeout.as_secs()))?
 }
 
-/// Asks a proxy for a connection to a server. The tunnel of `hyper_util` would hide the status of a refusal.
-async fn tunnel(
-    tcp: HttpConnector,
-    proxy: Uri,
-    login: Option<HeaderValue>,
-    server: Uri,
-) -> Result<TokioIo<TcpStream>, BoxError> {
-    let mut stream = tcp.oneshot(proxy).await?.into_inner();
-    let server = host_port(&server);
-    let login = match &login {
-        Some(login) => format!("Proxy-Authorization: {}\r\n", login.to_str()?),
-        None => String::new(),
-    };
-    let request = format!("CONNECT {server} HTTP/1.1\r\nHost: {server}\r\n{login}\r\n");
-    stream.write_all(request.as_bytes()).await?;
-    // The bytes after the head belong to TLS.
-    let mut head = Vec::new();
-    while !head.ends_with(b"\r\n\r\n") && head.len() < MAX_RESPONSE {
-        head.push(stream.read_u8().await?);
+fn client(tls: &Tls, proxy: Option<&Intercept>) -> reqwest::Result<Client> {
+    let mut client = Client::builder()
+        .tls_backend_preconfigured(tls.config())
+        .user_agent(USER_AGENT)
+        .redirect(redirect::Policy::none())
+        .no_proxy();
+    if let Some(proxy) = proxy {
+        let route = Proxy::all(proxy.uri().to_string())?;
+        client = client.proxy(match proxy.basic_auth() {
+            Some(login) => route.custom_http_auth(login.clone()),
+            None => route,
+        });
     }
-    let code = head.split(u8::is_ascii_whitespace).nth(1);
-    match StatusCode::from_bytes(code.unwrap_or_default()) {
-        Ok(status) if status.is_success() => Ok(TokioIo::new(stream)),
-        Ok(status) => Err(format!("the proxy answers {status}").into()),
-        Err(_) => Err("the proxy does not speak HTTP".into()),
-    }
+    client.build()
 }
 
 async fn exchange(
-    mut request: Request<Full<Bytes>>,
-    tls: &Tls,
-    proxy: Option<&Intercept>,
-) -> Result<Response<Vec<u8>>, BoxError> {
-    let uri = request.uri().clone();
-    let host = if uri.port().is_some() {
-        host_port(&uri)
-    } else {
-        uri.host().unwrap_or_default().to_owned()
-    };
-    // A proxy forwards a plain request by its whole address. A server gets only path and query.
-    if proxy.is_none() || !is_plain(&uri) {
-        *request.uri_mut() = uri
-            .path_and_query()
-            .map_or_else(Uri::default, |path| path.clone().into());
-    }
-    let headers = request.headers_mut();
-    headers.entry(header::HOST).or_insert(host.parse()?);
-    headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
-    headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    let login = proxy.and_then(Intercept::basic_auth).cloned();
-    let stream = match proxy.map(|proxy| proxy.uri().clone()) {
-        // TLS goes through a tunnel of the proxy.
-        Some(proxy) if !is_plain(&uri) => {
-            let tunnel = tower::service_fn(move |server| {
-                Box::pin(tunnel(tcp.clone(), proxy.clone(), login.clone(), server))
-            });
-            HttpsConnector::from((tunnel, tls.config()))
-                .oneshot(uri)
-                .await?
-        }
-        // The connection goes to the proxy if there is one, and else to the server.
-        proxy => {
-            headers.extend(login.map(|login| (header::PROXY_AUTHORIZATION, login)));
-            HttpsConnector::from((tcp, tls.config()))
-                .oneshot(proxy.unwrap_or(uri))
-                .await?
-        }
-    };
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
-    let connection = connection.in_current_span();
-    let _connection = tokio_util::task::AbortOnDropHandle::new(tokio::spawn(connection));
-    let (head, mut body) = sender.send_request(request).await?.into_parts();
+    client: &Client,
+    request: Request<Vec<u8>>,
+) -> reqwest::Result<Response<Vec<u8>>> {
+    let mut answer = client.execute(request.try_into()?).await?;
     let mut start = Vec::new();
-    // Some servers close TLS without notice. The caller decides whether enough has arrived.
-    while start.len() < MAX_RESPONSE
-        && let Some(frame) = body.frame().await
-    {
-        match frame {
-            Ok(frame) => start.extend(frame.into_data().unwrap_or_default()),
+    while start.len() < MAX_RESPONSE {
+        match answer.chunk().await {
+            Ok(Some(chunk)) => start.extend(chunk),
+            Ok(None) => break,
+            // Some servers close TLS without notice. The caller decides whether enough has arrived.
             Err(error) => {
+                let error = error.without_url();
                 tracing::debug!(%error, bytes = start.len(), "the response ends early");
                 break;
             }
         }
     }
-    Ok(Response::from_parts(head, start))
+    Ok(Response::from(answer).map(|_| start))
 }

@@ -156,8 +156,8 @@ impl Tls {
     }
 
     /// Returns the settings for an HTTP client.
-    pub(crate) fn config(&self) -> Arc<ClientConfig> {
-        Arc::clone(&self.config)
+    pub(crate) fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.config)
     }
 
     /// Starts TLS on a connection to Redis.

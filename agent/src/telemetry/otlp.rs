@@ -182,7 +182,7 @@ impl Drop for Batch<'_> {
 async fn send(endpoint: &str, origin: Origin<'_>, spans: Vec<Span>) -> Result<u64, ExportError> {
     let request = Request::post(format!("{}/v1/traces", endpoint.trim_end_matches('/')))
         .header(header::CONTENT_TYPE, "application/x-protobuf")
-        .body(export_request(origin, spans).encode_to_vec().into())?;
+        .body(export_request(origin, spans).encode_to_vec())?;
     let tls = Tls::new(&Certificates::default())?;
     let answer = client::send(request, &tls, None, EXPORT_TIMEOUT).await?;
     let status = answer.status();

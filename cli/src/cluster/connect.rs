@@ -1,4 +1,7 @@
 //! Finds the cluster as kubectl does, and connects to it.
+//!
+//! Neither of the two ways is enough alone. The image of the team's dashboard has no kubectl, and a pipeline may have
+//! only a kubeconfig. But only kubectl knows all of its flags, proxies, certificates and logins.
 
 use std::io;
 use std::path::PathBuf;

@@ -8,13 +8,10 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use hyper_util::client::legacy::Client as HttpClient;
-use hyper_util::rt::TokioExecutor;
-use kube::{Client, client::Body};
 use serde::de::DeserializeOwned;
 use tokio::sync::OnceCell;
 
-use super::{AgentRequest, describe};
+use super::AgentRequest;
 
 /// Time for which readers share an answer.
 pub const MAX_AGE: Duration = Duration::from_secs(5);
@@ -64,15 +61,10 @@ fn parse<T: DeserializeOwned>(answer: &Result<String, String>) -> Result<T, Stri
 }
 
 async fn get(address: SocketAddr, request: AgentRequest<'_>) -> Result<String, String> {
-    let client = Client::new(
-        HttpClient::builder(TokioExecutor::new()).build_http::<Body>(),
-        "",
-    );
-    let sent = request
-        .below(&format!("http://{address}"))
-        .map_err(|error| error.to_string())?;
-    match tokio::time::timeout(request.timeout, client.request_text(sent)).await {
-        Ok(answer) => answer.map_err(describe),
+    match tokio::time::timeout(request.timeout, request.send(address)).await {
+        Ok(Ok((status, text))) if status.is_success() => Ok(text),
+        Ok(Ok((_, refusal))) => Err(refusal.trim().to_owned()),
+        Ok(Err(error)) => Err(error.root_cause().to_string()),
         Err(_) => Err("the agent does not answer: a NetworkPolicy may block its port".to_owned()),
     }
 }

@@ -128,16 +128,11 @@ impl Kubectl {
             .split(' ')
             .find_map(|word| word.parse::<std::net::SocketAddr>().ok())
             .context("kubectl names no port")?;
-        let client = Client::new(
-            HttpClient::builder(TokioExecutor::new()).build_http::<Body>(),
-            namespace,
-        );
-        match client
-            .request_text(request.below(&format!("http://{address}"))?)
-            .await
-        {
-            Err(kube::Error::Api(status)) if status.code >= 500 => Ok(Err(status.message)),
-            answer => Ok(Ok(answer?)),
+        let (status, text) = request.send(address).await?;
+        if status.is_server_error() {
+            return Ok(Err(text));
         }
+        ensure!(status.is_success(), "{}", text.trim());
+        Ok(Ok(text))
     }
 }

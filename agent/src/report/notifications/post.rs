@@ -11,8 +11,6 @@ use cabloy_crds::agent_config::Receiver;
 use cabloy_crds::digest;
 use cabloy_crds::foreign_text::ForeignText;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, header};
-use http_body_util::Full;
-use hyper::body::Bytes;
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio_rustls::rustls::{self, CertificateError};
@@ -182,7 +180,7 @@ impl Destination {
     async fn send(
         &self,
         name: &str,
-        request: Request<Full<Bytes>>,
+        request: Request<Vec<u8>>,
         tls: &Tls,
     ) -> Result<Response<Vec<u8>>, PostError> {
         let is_usable = |proxy: &Intercept| proxy.uri().scheme_str() == Some("http");
@@ -268,7 +266,7 @@ impl Destination {
     }
 }
 
-fn request(url: &Url, message: Message) -> Result<Request<Full<Bytes>>, http::Error> {
+fn request(url: &Url, message: Message) -> Result<Request<Vec<u8>>, http::Error> {
     let mut request = Request::builder().uri(format!(
         "{}://{}",
         url.scheme(),

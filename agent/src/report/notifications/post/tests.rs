@@ -17,13 +17,15 @@ async fn posted(keys: &[(&str, &str)], answer: &str) -> (String, String) {
     }
     let mut head = String::new();
     let serve = async {
-        let mut stream = BufReader::new(server.accept().await.unwrap().0);
-        while stream.read_line(&mut head).await.unwrap() > 2 {}
-        stream
-            .write_all(format!("HTTP/1.1 {answer}").as_bytes())
-            .await
-            .unwrap();
-        drop(stream);
+        // After a refused tunnel, the client asks for the status.
+        for _ in 0..2 {
+            let mut stream = BufReader::new(server.accept().await.unwrap().0);
+            while stream.read_line(&mut head).await.unwrap() > 2 {}
+            stream
+                .write_all(format!("HTTP/1.1 {answer}").as_bytes())
+                .await
+                .unwrap();
+        }
         std::future::pending().await
     };
     let receiver = serde_json::from_str(r#"{"name": "ops", "type": "Webhook"}"#).unwrap();
@@ -73,7 +75,7 @@ async fn a_proxy_gets_its_login_and_no_error_shows_it() {
         )
         .await;
         assert!(
-            head.starts_with(start) && head.contains("Basic b3BzOnBAc3M="),
+            head.split_terminator("\r\n\r\n").all(|head| head.starts_with(start) && head.contains("Basic b3BzOnBAc3M=")) && !head.is_empty(),
             "{head}"
         );
         assert!(
