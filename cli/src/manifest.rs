@@ -112,11 +112,7 @@ impl Manifest {
     ///
     /// # Errors
     /// The text is no YAML, or has no such resource.
-    pub fn find(
-        file: &Path,
-        text: &str,
-        app: Option<&str>,
-    ) -> Result<Self, FindError> {
+    pub fn find(file: &Path, text: &str, app: Option<&str>) -> Result<Self, FindError> {
         let file = file.display().to_string();
         let at =
             |Mistake { line, message }| FindError::Content(format!("{file}:{line}: {message}"));

@@ -7,6 +7,7 @@ pub mod condition;
 pub mod enums;
 pub mod failed_ticks;
 pub mod finished_run;
+pub mod framework_keys;
 pub mod lost_pod;
 pub mod message;
 pub mod names;

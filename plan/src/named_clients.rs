@@ -6,9 +6,10 @@
 use cabloy_crds::{
     agent_config::{BootFile, RedisClient},
     enums::Framework,
+    framework_keys::usual_prefix,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     redis_edit::RoleConnection,
-    role_contents::{VONA_ROLES, usual_prefix},
+    role_contents::VONA_ROLES,
     switchover::{Location, NamedClient, NamedClients},
 };
 

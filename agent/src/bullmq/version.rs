@@ -4,10 +4,8 @@
 //! with its name and its timetable, so that the guard needs only one set of rules.
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::{CABLOY4, DEFAULT_TENANT, NO_TENANT, VONA, split_tenant};
 use serde_json::{Map, Value};
-
-/// Part of the name of each schedule of a Vona module.
-const VONA_SCHEDULE: &str = ".schedule.";
 
 /// Major version of `BullMQ`. Each `CabloyJS` framework uses one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +44,7 @@ impl BullMqVersion {
     pub fn is_schedule(self, name: &str) -> bool {
         match self {
             Self::V2 => true,
-            Self::V5 => name.contains(VONA_SCHEDULE),
+            Self::V5 => name.contains(VONA.schedule_infix),
         }
     }
 
@@ -54,9 +52,10 @@ impl BullMqVersion {
     #[must_use]
     pub fn native_key_infix(self, queue: &str) -> Option<&'static str> {
         match self {
-            // This queue has only native schedules, and each key contains the empty text.
-            Self::V2 => queue.ends_with("||a-base||schedule").then_some(""),
-            Self::V5 => Some(VONA_SCHEDULE),
+            Self::V2 => queue
+                .ends_with(CABLOY4.schedule_queue)
+                .then_some(CABLOY4.schedule_infix),
+            Self::V5 => Some(VONA.schedule_infix),
         }
     }
 
@@ -97,7 +96,7 @@ impl BullMqVersion {
     #[must_use]
     pub fn schedule_name(self, job_name: &str) -> Option<String> {
         self.is_schedule(job_name)
-            .then(|| job_name.replacen(VONA_SCHEDULE, ".", 1))
+            .then(|| job_name.replacen(VONA.schedule_infix, ".", 1))
     }
 
     /// Returns the member of the set `repeat` for a schedule.
@@ -158,9 +157,9 @@ impl BullMqVersion {
 /// name. A queue that begins with `~` has no tenant.
 #[must_use]
 pub fn tenant_of(queue: &str) -> Option<&str> {
-    match queue.split_once("||")?.0 {
-        "~" => None,
-        "-" => Some(""),
+    match split_tenant(queue)?.0 {
+        NO_TENANT => None,
+        DEFAULT_TENANT => Some(""),
         tenant => Some(tenant),
     }
 }

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cabloy_crds::agent_token::{AgentToken, TOKEN_HEADER};
 use axum::body::{Body, to_bytes};
+use cabloy_crds::agent_token::{AgentToken, TOKEN_HEADER};
 use http::StatusCode;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;

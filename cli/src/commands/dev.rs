@@ -226,8 +226,7 @@ fn start_session(
     let text = manifest::text(file)
         .map_err(|error| Failure::Usage(format!("{name} cannot be read: {error}")))?;
     // The session would refuse the file too, but a wrong `--app` has another exit code than a wrong file.
-    manifest::Manifest::find(file, &text, app.as_deref())
-        .map_err(|error| error.in_file(file))?;
+    manifest::Manifest::find(file, &text, app.as_deref()).map_err(|error| error.in_file(file))?;
     let session = Session::start(file, &text, app, laptop)
         .map_err(|refusal| manifest::refused(file, &refusal))?;
     Ok((session, text))

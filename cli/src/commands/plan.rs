@@ -78,12 +78,8 @@ pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     let file = args.path().display();
     let text = manifest::text(args.path())
         .map_err(|error| Failure::Usage(format!("{file} cannot be read: {error}")))?;
-    let manifest = Manifest::find(
-        args.path(),
-        &text,
-        args.cluster.app.as_deref(),
-    )
-    .map_err(|error| error.in_file(args.path()))?;
+    let manifest = Manifest::find(args.path(), &text, args.cluster.app.as_deref())
+        .map_err(|error| error.in_file(args.path()))?;
     let input = Input {
         path: args.path(),
         manifest,

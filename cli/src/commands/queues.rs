@@ -6,6 +6,7 @@ mod open;
 
 use std::fmt::Write as _;
 
+use cabloy_crds::framework_keys::{DEFAULT_TENANT, NO_TENANT};
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::queue_report::{Cursor, QueueCounts, QueueReport};
 use cabloy_crds::texts::{EN, fill};
@@ -141,7 +142,7 @@ fn notes(queue: &QueueCounts) -> Styled {
     let mut notes = Vec::new();
     match queue.stuck.join(", ").as_str() {
         "" => {}
-        "-" | "~" => notes.push(Styled::alarm("stuck")),
+        DEFAULT_TENANT | NO_TENANT => notes.push(Styled::alarm("stuck")),
         tenants => notes.push(Styled::alarm("stuck").then(format!(": tenant {tenants}"))),
     }
     if queue.stalling.is_some() {

@@ -207,8 +207,16 @@ fn a_mistake_is_reported_with_its_line_and_what_to_write() {
             "{name: Shop}",
             "f:3: metadata.name: must be lower-case",
         ),
-        ("{name: web}", "!a, b", "f:8: a value that begins with ! needs quotes"),
-        ("port: 3000", "port: 3000\u{1b}", "f:7: this is no valid YAML"),
+        (
+            "{name: web}",
+            "!a, b",
+            "f:8: a value that begins with ! needs quotes",
+        ),
+        (
+            "port: 3000",
+            "port: 3000\u{1b}",
+            "f:7: this is no valid YAML",
+        ),
         (
             "{name: web}",
             "{name: {{ .Values.name }}}",

@@ -185,7 +185,9 @@ impl Reader {
 
     fn check_depth(&self, below: usize) -> Result<(), String> {
         if self.open.len() + below > MAX_DEPTH {
-            return Err(format!("the file has more than {MAX_DEPTH} levels: write flatter data"));
+            return Err(format!(
+                "the file has more than {MAX_DEPTH} levels: write flatter data"
+            ));
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Describes a single job and the requests for jobs, for the terminal and the dashboard. This module does no I/O.
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::is_named_tenant;
 use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_report::{Job, JobState, Jobs};
 use cabloy_crds::native_requests::{JobAction, JobSelector};
@@ -13,7 +14,7 @@ use crate::format;
 
 /// Returns the tenant of a job, unless it is the default tenant or none.
 pub fn named_tenant(tenant: Option<&str>) -> Option<&str> {
-    tenant.filter(|tenant| !["-", "~"].contains(tenant))
+    tenant.filter(|tenant| is_named_tenant(tenant))
 }
 
 /// Returns the name of a job, unless it only repeats the id, as with Vona.

@@ -1,6 +1,7 @@
 //! Pages with the queues of an app, and with one of them. This module does no I/O.
 
 use askama::Template;
+use cabloy_crds::framework_keys::{DEFAULT_TENANT, NO_TENANT};
 use cabloy_crds::job_report::{Job, Jobs};
 use cabloy_crds::native_requests::JobSelector;
 use cabloy_crds::queue_report::{QueueCounts, QueueReport};
@@ -103,7 +104,7 @@ fn notes(queue: &QueueCounts, w: &Words, now: &Timestamp) -> Vec<Note> {
     }
     match queue.stuck.join(", ").as_str() {
         "" => {}
-        "-" | "~" => add("failed", w.stuck.to_owned(), None),
+        DEFAULT_TENANT | NO_TENANT => add("failed", w.stuck.to_owned(), None),
         tenants => add("failed", [w.stuck, tenants].join(w.colon), None),
     }
     if let Some(failure) = &queue.last_failure {

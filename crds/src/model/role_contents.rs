@@ -174,30 +174,10 @@ impl RoleContents {
     }
 }
 
-/// Returns the prefix that a framework gives to all keys of one of its Redis clients, if it has one.
-#[must_use]
-pub fn usual_prefix(framework: Framework, app: &str, client: &str) -> Option<String> {
-    let prefixed: &[&str] = match framework {
-        Framework::Cabloy4 => &["auth", CACHE_ROLE, "io", REDLOCK_ROLE, SUMMER_ROLE],
-        Framework::Vona => &[
-            CACHE_ROLE,
-            DEFAULT_CONNECTION,
-            "io",
-            "model",
-            REDLOCK_ROLE,
-            SUMMER_ROLE,
-            WORKER_ROLE,
-        ],
-        Framework::Generic => &[],
-    };
-    prefixed
-        .contains(&client)
-        .then(|| format!("{client}_{app}:"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::framework_keys::usual_prefix;
 
     #[test]
     fn the_manual_says_of_each_role_what_the_table_says() {

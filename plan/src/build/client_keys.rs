@@ -2,9 +2,10 @@
 
 use cabloy_crds::{
     enums::Framework,
+    framework_keys::usual_prefix,
     names::DEFAULT_CONNECTION,
     resource::DataMove,
-    role_contents::{SUMMER_ROLE, Transfer, usual_prefix},
+    role_contents::{SUMMER_ROLE, Transfer},
     switchover::{NamedClient, SwitchedClient},
 };
 

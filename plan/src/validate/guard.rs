@@ -4,8 +4,9 @@ mod startup_flags;
 
 use cabloy_crds::{
     agent_config::{self, StartupFlags},
+    framework_keys::{FrameworkKeys, client_prefix, queue_prefix},
     names::REDLOCK_ROLE,
-    resource::{App, Framework, NativeScheduleHistory, NativeSchedules},
+    resource::{App, NativeScheduleHistory, NativeSchedules},
 };
 
 use self::startup_flags::guard_roles;
@@ -33,7 +34,7 @@ pub(super) fn resolve(
     }
 
     let guard_roles = guard_roles(app)?;
-    let schedules = queue_of_schedules(app.framework)?;
+    let keys = FrameworkKeys::of(app.framework)?;
     let mut role = |name: &str, what: &str| {
         let role = roles.iter().find(|role| role.name == name);
         if role.is_none() {
@@ -53,7 +54,7 @@ pub(super) fn resolve(
     queue?;
     let flags = flags?;
 
-    let default_prefix = || format!("{}_{app_name}:", guard_roles.client);
+    let default_prefix = || client_prefix(app_name, keys.startup_flags_client);
     let prefix = flags
         .clients()
         .first()
@@ -62,23 +63,14 @@ pub(super) fn resolve(
     Some(agent_config::Guard {
         requests: cabloy_crds::native_requests::NativeRequests::default(),
         role: guard_roles.queue.to_owned(),
-        prefix: format!("bull_{app_name}:queue"),
-        queue: schedules.to_owned(),
+        prefix: queue_prefix(app_name),
+        queue: keys.schedule_queue.to_owned(),
         startups: StartupFlags {
             role: guard_roles.flags.to_owned(),
-            keys: format!("{}{}", escape(&prefix), guard_roles.keys),
+            keys: format!("{}{}", escape(&prefix), keys.startup_flags),
         },
         history,
     })
-}
-
-/// Returns the name of the native schedules' queues, without the tenant at its start.
-pub(super) fn queue_of_schedules(framework: Framework) -> Option<&'static str> {
-    match framework {
-        Framework::Cabloy4 => Some("||a-base||schedule"),
-        Framework::Vona => Some("||a-schedule.queue.schedule"),
-        Framework::Generic => None,
-    }
 }
 
 /// Returns whether all roles that the guard needs exist.

@@ -1,5 +1,6 @@
 //! Resolves where the agents count the queues of the app.
 
+use cabloy_crds::framework_keys::queue_prefix;
 use cabloy_crds::{
     agent_config,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
@@ -63,7 +64,7 @@ fn locate(
                 "write the prefix of the app's queues, which is bull by default",
             ));
         }
-        None => format!("bull_{app_name}:queue"),
+        None => queue_prefix(app_name),
     };
     if spec.agent.as_ref().is_some_and(|agent| !agent.enabled()) {
         return Err((

@@ -1,5 +1,6 @@
 //! Resolves which keys belong to which role, so that the leader can report which role fills a server.
 
+use cabloy_crds::framework_keys::{LIMITER_PREFIXES, bull_prefix, client_prefix};
 use cabloy_crds::{
     agent_config::Queues,
     names::{QUEUE_ROLE, REDLOCK_ROLE},
@@ -34,13 +35,12 @@ pub(super) fn resolve(
     let prefixes = |name: &str| {
         let role = roles.iter().find(|role| role.name == name);
         let written = role.and_then(|role| role.clients().first()?.key_prefix.clone());
-        let usual = is_cabloy.then(|| format!("{name}_{app_name}:"));
+        let usual = is_cabloy.then(|| client_prefix(app_name, name));
         let mut prefixes = Vec::from_iter(written.or(usual).filter(|prefix| !prefix.is_empty()));
         match name {
             REDLOCK_ROLE => prefixes.push("cabloy:".to_owned()),
-            QUEUE_ROLE if is_cabloy => prefixes = vec![format!("bull_{app_name}:")],
-            // The limiters of `CabloyJS` 4 and of Vona.
-            "limiter" if is_cabloy => prefixes.extend(["b_", "rate-limit:"].map(str::to_owned)),
+            QUEUE_ROLE if is_cabloy => prefixes = vec![bull_prefix(app_name)],
+            "limiter" if is_cabloy => prefixes.extend(LIMITER_PREFIXES.map(str::to_owned)),
             _ => {}
         }
         if !is_cabloy

@@ -2,9 +2,9 @@
 
 use cabloy_crds::{
     agent_config::Keyspace,
+    framework_keys::{broadcast_channel, queue_prefix, usual_prefix},
     names::{BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
     resource::{App, CabloyClusterSpec, DataMove, Framework},
-    role_contents::usual_prefix,
     role_move::{MovedData, Ownership},
 };
 
@@ -46,7 +46,7 @@ pub(super) fn resolve(
             moved.push(entry(MovedData::Jobs { prefix }, ownership));
         }
         if serves_as(app, name, BROADCAST_ROLE) {
-            let channel = format!("broadcast_{app_name}:");
+            let channel = broadcast_channel(app_name);
             moved.push(entry(MovedData::Messages { channel }, Ownership::Declared));
         }
         // The clients of a framework share their database, and some of them have no role.
@@ -105,7 +105,7 @@ pub(super) fn queue_prefix(
 ) -> Option<(String, Ownership)> {
     if spec.app.framework != Framework::Generic {
         return serves_as(&spec.app, name, QUEUE_ROLE)
-            .then(|| (format!("bull_{app_name}:queue"), Ownership::Declared));
+            .then(|| (queue_prefix(app_name), Ownership::Declared));
     }
     let replaces_queue_role =
         name == DEFAULT_CONNECTION && roles.iter().all(|role| role.name != QUEUE_ROLE);

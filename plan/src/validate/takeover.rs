@@ -2,11 +2,12 @@
 
 use cabloy_crds::{
     agent_config,
+    framework_keys::{FrameworkKeys, queue_prefix},
     names::QUEUE_ROLE,
     resource::{App, Framework, Schedule},
 };
 
-use super::{ResolvedRole, ValidationError, guard::queue_of_schedules};
+use super::{ResolvedRole, ValidationError};
 
 /// Returns where agents find the native schedules. `None` if no schedule takes one over.
 pub(super) fn resolve(
@@ -56,10 +57,10 @@ pub(super) fn resolve(
         return None;
     }
 
-    let queue = queue_of_schedules(app.framework)?;
+    let queue = FrameworkKeys::of(app.framework)?.schedule_queue;
     Some(agent_config::Takeover {
         role: QUEUE_ROLE.to_owned(),
-        prefix: format!("bull_{app_name}:queue"),
+        prefix: queue_prefix(app_name),
         queue: queue.to_owned(),
     })
 }

@@ -1,5 +1,8 @@
 //! Resolves the targets of schedules and startup tasks, with the names that `CabloyJS` uses in Redis.
 
+use cabloy_crds::framework_keys::{
+    CABLOY4, DEFAULT_TENANT, FrameworkKeys, broadcast_channel, queue_prefix,
+};
 use cabloy_crds::{
     agent_config,
     names::{BROADCAST_ROLE, DEFAULT_BEAN_PATH, DEFAULT_CONNECTION, QUEUE_ROLE},
@@ -205,17 +208,15 @@ fn resolve_queue(
     let options = job_options.as_ref().map_or_default(resolve_job_options);
     let role = role(context, QUEUE_ROLE, field(""), errors)?;
     let tenant = if subdomain.is_empty() {
-        "-"
+        DEFAULT_TENANT
     } else {
         &subdomain
     };
-    let queue = match context.app.framework {
-        Framework::Vona => format!("{tenant}||{module}.queue.{queue_name}"),
-        Framework::Cabloy4 | Framework::Generic => format!("{tenant}||{module}||{queue_name}"),
-    };
+    let keys = FrameworkKeys::of(context.app.framework).unwrap_or(&CABLOY4);
+    let queue = keys.queue_name(tenant, module, queue_name);
     Some(agent_config::Target::Queue(agent_config::QueueTarget {
         role,
-        prefix: format!("bull_{}:queue", context.app_name),
+        prefix: queue_prefix(context.app_name),
         queue,
         module: module.clone(),
         queue_name: queue_name.clone(),
@@ -265,7 +266,7 @@ fn resolve_broadcast(
     Some(agent_config::Target::Broadcast(
         agent_config::BroadcastTarget {
             role,
-            channel: format!("broadcast_{}:", context.app_name),
+            channel: broadcast_channel(context.app_name),
             module: module.clone(),
             broadcast_name: broadcast_name.clone(),
             subdomain,

@@ -8,6 +8,7 @@ pub(super) mod stuck_and_failing;
 use std::collections::BTreeSet;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::{DEFAULT_TENANT, FrameworkKeys, split_tenant};
 use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -85,10 +86,11 @@ impl Queue {
 
 /// Returns the tenant and the name that people know, from the name of a queue in `BullMQ`.
 pub(super) fn split_name(name: &str, framework: Framework) -> (Option<&str>, String) {
-    match (framework, name.split_once("||")) {
-        (Framework::Cabloy4, Some((tenant, rest))) => (Some(tenant), rest.replacen("||", ".", 1)),
-        (Framework::Vona, Some((tenant, rest))) => (Some(tenant), rest.replacen(".queue.", ".", 1)),
-        (Framework::Generic, _) | (_, None) => (None, name.to_owned()),
+    match FrameworkKeys::of(framework).zip(split_tenant(name)) {
+        Some((keys, (tenant, rest))) => {
+            (Some(tenant), rest.replacen(keys.module_separator, ".", 1))
+        }
+        None => (None, name.to_owned()),
     }
 }
 
@@ -111,7 +113,7 @@ pub(super) fn evaluate(queues: &[Queue], framework: Framework, now: Timestamp) -
             .kept_failures
             .is_some_and(|kept| counts.failed_last_hour >= kept.into());
         let stuck = if queue.is_stuck(now) {
-            vec![tenant.unwrap_or("-").to_owned()]
+            vec![tenant.unwrap_or(DEFAULT_TENANT).to_owned()]
         } else {
             Vec::new()
         };

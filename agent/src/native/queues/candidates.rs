@@ -5,24 +5,20 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::{DEFAULT_TENANT, FrameworkKeys, NO_TENANT, with_tenant};
 
 use super::backlog::split_name;
 
 /// Returns the possible names that are not `listed`. They cover the default tenant, none, and each listed tenant.
 pub(super) fn candidates(name: &str, listed: &[String], framework: Framework) -> Vec<String> {
     let mut names = BTreeSet::from([name.to_owned()]);
-    let separator = match framework {
-        Framework::Cabloy4 => Some("||"),
-        Framework::Vona => Some(".queue."),
-        Framework::Generic => None,
-    };
-    if let Some(separator) = separator {
-        let rest = name.replacen('.', separator, 1);
+    if let Some(keys) = FrameworkKeys::of(framework) {
+        let rest = name.replacen('.', keys.module_separator, 1);
         let tenants = listed
             .iter()
             .filter_map(|queue| split_name(queue, framework).0);
-        for tenant in tenants.chain(["-", "~"]) {
-            names.insert(format!("{tenant}||{rest}"));
+        for tenant in tenants.chain([DEFAULT_TENANT, NO_TENANT]) {
+            names.insert(with_tenant(tenant, &rest));
         }
     }
     for queue in listed {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::queue_lock;
 use cabloy_crds::names::REDLOCK_ROLE;
 
 use super::backlog::Queue;
@@ -38,7 +39,7 @@ pub(super) async fn locked_queues(
 
     let lock_keys: Vec<_> = busy
         .iter()
-        .map(|name| format!("redlock_{}:~:queue:{name}", app.name))
+        .map(|name| queue_lock(&app.name, name))
         .collect();
     let masters = newest_masters.iter().map(|master| {
         let mut server = master.clone();

@@ -4,6 +4,7 @@
 //! `keyPrefix`, or add a client. So each process reports the prefixes of all clients in its configuration, and those
 //! are copied too.
 
+use cabloy_crds::framework_keys::bull_prefix;
 use cabloy_crds::names::KEY_PREFIX;
 use cabloy_crds::switchover::Switchover;
 
@@ -39,7 +40,7 @@ impl Prefixes {
         }
 
         // The keys of a cache with a prefix of its own are copied as well. Other data may have the same prefix.
-        let queues = format!("bull_{app}:");
+        let queues = bull_prefix(app);
         for ReportedPrefix { client, prefix } in reported {
             let has_keys = spec.clients.iter().any(|known| {
                 known.name == *client && (known.copies_changes || known.emptied.is_some())

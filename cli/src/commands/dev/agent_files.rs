@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use cabloy_crds::framework_keys::in_development;
 use cabloy_crds::{
     agent_config::{
         AgentFile, CommandsFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision,
@@ -215,7 +216,7 @@ fn use_local_names(target: &mut Target, app: &str) {
 }
 
 fn use_local_name(name: &mut String, app: &str) {
-    *name = name.replacen(&format!("_{app}:"), &format!("_{app}_local:"), 1);
+    *name = in_development(name, app);
 }
 
 /// Writes the files as a new version of a projected volume, so that agents read all of them or none.
@@ -281,11 +282,10 @@ mod tests {
     use crate::manifest;
 
     fn file(text: &str) -> AgentFile {
-        let mut cluster =
-            manifest::Manifest::find("f".as_ref(), text, None)
-                .unwrap()
-                .cluster()
-                .unwrap();
+        let mut cluster = manifest::Manifest::find("f".as_ref(), text, None)
+            .unwrap()
+            .cluster()
+            .unwrap();
         cluster.metadata.namespace = Some("dev".into());
         let mut validated =
             crate::model::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();

@@ -269,8 +269,7 @@ fn read(
     text: &str,
     app: Option<&str>,
 ) -> Result<(CabloyCluster, FileNotes), Vec<String>> {
-    let manifest = Manifest::find(path, text, app)
-        .map_err(|error| vec![error.to_string()])?;
+    let manifest = Manifest::find(path, text, app).map_err(|error| vec![error.to_string()])?;
     let mut cluster = manifest.laptop_cluster()?;
     let namespace = &mut cluster.metadata.namespace;
     namespace.get_or_insert_with(|| NAMESPACE.to_owned());

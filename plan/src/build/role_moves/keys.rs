@@ -7,10 +7,11 @@
 use cabloy_crds::{
     agent_config::RedisClient,
     enums::Framework,
+    framework_keys::usual_prefix,
     names::{DEFAULT_CONNECTION, KEY_PREFIX},
     redis_edit::{EditTest, IncomingKeys, KeySearch, RoleConnection},
     resource::DataMove,
-    role_contents::{RoleContents, SUMMER_ROLE, usual_prefix},
+    role_contents::{RoleContents, SUMMER_ROLE},
     role_move::{MovedData, Ownership, RoleMove},
     switchover::{NamedClient, SwitchoverState},
 };

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::framework_keys::bull_prefix;
 use cabloy_crds::{
     agent_config::RedisClient,
     enums::Framework,
@@ -200,7 +201,7 @@ impl Planner<'_> {
         let connections = self.validated.connections();
         let app = &self.validated.app;
         for (role, prefix) in [
-            (QUEUE_ROLE, format!("bull_{}:", app.name)),
+            (QUEUE_ROLE, bull_prefix(&app.name)),
             (REDLOCK_ROLE, KEY_PREFIX.to_owned()),
         ] {
             if servers(&connections, role, app.framework).contains(new_server) {

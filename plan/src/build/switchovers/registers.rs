@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_crds::framework_keys::client_prefix;
 use cabloy_crds::switchover::{ActiveServer, Location, NamedClients, Switchover};
 
 /// Clients with the same active server and the same own server, including their logins.
@@ -51,7 +52,7 @@ pub(super) fn registers(
             let prefix = client
                 .prefix
                 .clone()
-                .unwrap_or_else(|| format!("{name}_{app}:"));
+                .unwrap_or_else(|| client_prefix(app, name));
             registers.push(Register {
                 key: format!("{prefix}cabloy-agent:switchover:{name}@{number}"),
                 names: vec![name.clone()],

@@ -1,7 +1,7 @@
-//! Says where each framework keeps its queues and its startup flags.
+//! Says on which roles each framework keeps its queues and its startup flags.
 //!
 //! A framework sets a flag in Redis when a startup has run, and skips that startup while the flag exists. The agent
-//! removes outdated flags, so it must know their role and the pattern of their keys.
+//! removes outdated flags, so it must know their role.
 
 use cabloy_crds::{
     names::{CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, WORKER_ROLE},
@@ -10,16 +10,12 @@ use cabloy_crds::{
 
 use crate::validate::roles::has_one_connection;
 
-/// Redis roles and keys that the guard uses.
+/// Redis roles that the guard uses.
 pub(super) struct GuardRoles {
     /// Role with the queues.
     pub queue: &'static str,
     /// Role with the startup flags.
     pub flags: &'static str,
-    /// Name of the app's Redis client for the flags. The default key prefix starts with it.
-    pub client: &'static str,
-    /// Pattern for the keys of the flags, after the prefix.
-    pub keys: &'static str,
 }
 
 pub(super) fn guard_roles(app: &App) -> Option<GuardRoles> {
@@ -27,8 +23,6 @@ pub(super) fn guard_roles(app: &App) -> Option<GuardRoles> {
         Framework::Cabloy4 => Some(GuardRoles {
             queue: QUEUE_ROLE,
             flags: CACHE_ROLE,
-            client: CACHE_ROLE,
-            keys: "*:a-base:startupDebounce:*",
         }),
         Framework::Vona => {
             let effective_role = |role| {
@@ -41,8 +35,6 @@ pub(super) fn guard_roles(app: &App) -> Option<GuardRoles> {
             Some(GuardRoles {
                 queue: effective_role(QUEUE_ROLE),
                 flags: effective_role(WORKER_ROLE),
-                client: WORKER_ROLE,
-                keys: "0!a-startup.cacheRedis.startupDebounce!startupDebounce:*",
             })
         }
         Framework::Generic => None,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::agent_status::Problem;
 use cabloy_crds::enums::Framework;
+use cabloy_crds::framework_keys::{VONA_DOUBLE_DELETE, is_named_tenant};
 use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{LongJob, QueueCounts, QueueLimit, StallingJob};
@@ -26,10 +27,6 @@ const REPEATED_STALLS: u32 = 2;
 /// Maximum number of tenants that a warning names.
 const MAX_NAMED: usize = 5;
 
-/// Queue in which Vona clears a cache for the second time, after a write without a tenant. Only the process that has
-/// written has a worker for it, so a command that boots Vona leaves a job there. No work is lost by that.
-const VONA_DOUBLE_DELETE: &str = "~||a-orm.queue.doubleDelete";
-
 impl Queue {
     /// Returns the jobs that are next, if they wait without a worker.
     pub(super) fn unattended(&self) -> Option<&String> {
@@ -40,6 +37,8 @@ impl Queue {
             ..
         } = &self.counted;
         let is_throttled = counts.paused || counts.limit == Some(QueueLimit::RateLimit);
+        // Only the process that has written has a worker for that queue, so a command that boots Vona leaves a job
+        // there. No work is lost by that.
         let needs_worker = counts.waiting > 0 && self.name != VONA_DOUBLE_DELETE;
         if !needs_worker || is_throttled || *has_worker {
             return None;
@@ -145,12 +144,11 @@ pub(in crate::native::queues) fn stuck_warning(
         return None;
     }
 
-    // `-` is the default tenant, and `~` stands for no tenant.
     let tenants: Vec<_> = queue
         .stuck
         .iter()
         .map(String::as_str)
-        .filter(|tenant| !["-", "~"].contains(tenant))
+        .filter(|tenant| is_named_tenant(tenant))
         .take(MAX_NAMED)
         .collect();
     let tenants = tenants.join(", ");

@@ -75,7 +75,9 @@ async fn a_proxy_gets_its_login_and_no_error_shows_it() {
         )
         .await;
         assert!(
-            head.split_terminator("\r\n\r\n").all(|head| head.starts_with(start) && head.contains("Basic b3BzOnBAc3M=")) && !head.is_empty(),
+            head.split_terminator("\r\n\r\n")
+                .all(|head| head.starts_with(start) && head.contains("Basic b3BzOnBAc3M="))
+                && !head.is_empty(),
             "{head}"
         );
         assert!(
