@@ -294,11 +294,6 @@ fn all_errors_are_reported_at_once() {
             "schedules.a.backfills",
         ),
         ("/schedules/0/name", json!("a b"), ".name"),
-        (
-            "/schedules/0/target/http/path",
-            json!("a"),
-            ".target.http.path",
-        ),
         ("/startups/0/after", json!(["m"]), "startups.m.after"),
         ("/startups/0/after", json!(["none"]), "startups.m.after"),
         ("/startups/0/retry/factor", json!(0.5), ".retry.factor"),

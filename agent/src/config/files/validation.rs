@@ -1,15 +1,14 @@
 //! Checks the rules of `agent.json` that its types cannot express.
 //!
-//! The operator checks them too, but people also write these files by hand. Each error names the part that it concerns,
-//! so that the agent can leave out that part alone.
+//! These are the rules on which the election, the ledger and the engine rely, such as the shortest lease and unique
+//! names. What only the operator derives, such as the names of queues, is not checked again. Each error names the part
+//! that it concerns, so that the agent can leave out that part alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::agent_config::{
-    AgentFile, BeanTarget, BroadcastTarget, Guard, Header, HttpTarget, Notifications, QueueTarget,
-    Retry, Schedule, Target, WarmUpTarget, is_manual_id,
+    AgentFile, Header, Notifications, Retry, Schedule, Target, is_manual_id,
 };
-use cabloy_crds::enums::Framework;
 use cabloy_crds::task_id::TaskId;
 use cabloy_engine::schedule::Timetable;
 
@@ -84,29 +83,9 @@ fn check_settings(file: &AgentFile, errors: &mut Errors) {
         let found = tracing.validation_errors();
         errors.add(&Part::Tracing, "tracing.", found.into_iter().collect());
     }
-    let no_prefix = file
-        .queues
-        .as_ref()
-        .is_some_and(|queues| queues.prefix.is_empty());
-    errors.add(
-        &Part::Queues,
-        "queues",
-        failed_checks([(no_prefix, ".prefix", "write the prefix of the app's queues")]),
-    );
-    if let Some(guard) = &file.guard {
-        errors.add(&Part::Guard, "guard", check_guard(guard));
-    }
-    if let Some(takeover) = &file.takeover {
-        let found = check_queues(&takeover.prefix, &takeover.queue);
-        errors.add(&Part::Takeover, "takeover", found);
-    }
 }
 
 fn check_schedules(file: &AgentFile, errors: &mut Errors) {
-    let can_take_over = file
-        .takeover
-        .as_ref()
-        .is_some_and(|takeover| check_queues(&takeover.prefix, &takeover.queue).is_empty());
     let mut names = BTreeSet::new();
     let mut natives = BTreeSet::new();
     for schedule in &file.schedules {
@@ -115,7 +94,7 @@ fn check_schedules(file: &AgentFile, errors: &mut Errors) {
         let mut found = failed_checks([
             (!names.insert(name), "", "the name is there twice"),
             (
-                native.is_some() && !can_take_over,
+                native.is_some() && file.takeover.is_none(),
                 ".takesOver",
                 "write in takeover where the native schedules are",
             ),
@@ -127,7 +106,7 @@ fn check_schedules(file: &AgentFile, errors: &mut Errors) {
         ]);
         found.extend(check_manual_runs(schedule));
         found.extend(check_call(name, schedule.timeout_ms, &schedule.retry));
-        found.extend(check_target(file.app.framework, &schedule.target));
+        found.extend(check_target(&schedule.target));
         let path = TaskId::parse(name).path();
         errors.add(&Part::Schedule(name.clone()), &path, found);
     }
@@ -152,7 +131,7 @@ fn check_startups(file: &AgentFile, errors: &mut Errors) {
             ),
         ]);
         found.extend(check_call(name, task.timeout_ms, &task.retry));
-        found.extend(check_target(file.app.framework, &task.target));
+        found.extend(check_target(&task.target));
         let path = TaskId::Startup(name).path();
         errors.add(&Part::Startup(name.clone()), &path, found);
     }
@@ -223,39 +202,6 @@ fn check_receivers(notifications: &Notifications) -> Vec<FieldError> {
     )])
 }
 
-fn check_guard(guard: &Guard) -> Vec<FieldError> {
-    let Guard {
-        prefix,
-        queue,
-        startups,
-        ..
-    } = guard;
-    let mut errors = check_queues(prefix, queue);
-    errors.extend(failed_checks([(
-        !startups.keys.contains("startupDebounce:"),
-        ".startups.keys",
-        "write a pattern of the keys of startup flags, such as \
-         cache_shop:*:a-base:startupDebounce:*",
-    )]));
-    errors
-}
-
-fn check_queues(prefix: &str, queue: &str) -> Vec<FieldError> {
-    failed_checks([
-        (
-            prefix.is_empty(),
-            ".prefix",
-            "write the prefix of the app's queues, such as bull_shop:queue",
-        ),
-        (
-            !queue.starts_with("||") || queue.contains(':'),
-            ".queue",
-            "write what comes after the tenant in the name of a queue of schedules: \
-             ||a-base||schedule, or in Vona ||a-schedule.queue.schedule",
-        ),
-    ])
-}
-
 fn check_call(name: &str, timeout_ms: u64, retry: &Retry) -> Vec<FieldError> {
     let valid_name = !name.is_empty()
         && name
@@ -272,131 +218,11 @@ fn check_call(name: &str, timeout_ms: u64, retry: &Retry) -> Vec<FieldError> {
     ])
 }
 
-fn check_target(framework: Framework, target: &Target) -> Vec<FieldError> {
-    let is_generic = framework == Framework::Generic;
+fn check_target(target: &Target) -> Vec<FieldError> {
     match target {
-        Target::Http(HttpTarget { path, headers, .. }) => {
-            let mut found = check_headers(".target.http.headers", headers);
-            if !path.starts_with('/') {
-                found.push((".target.http.path", "write a path that begins with /"));
-            }
-            found
-        }
-        Target::Bean(BeanTarget {
-            path, module, name, ..
-        }) => {
-            let bad = !path.starts_with('/');
-            failed_checks([
-                (
-                    is_generic,
-                    ".target.bean",
-                    "framework generic has no beans: write http, or cabloy4 or vona as \
-                     app.framework",
-                ),
-                (
-                    bad,
-                    ".target.bean.path",
-                    "write a path that begins with /, such as /api/cabloy/agent/run",
-                ),
-                (
-                    module.is_empty(),
-                    ".target.bean.module",
-                    "write the module's name",
-                ),
-                (
-                    name.is_empty(),
-                    ".target.bean.name",
-                    "write the bean's name with its scene, such as schedule.nightly",
-                ),
-            ])
-        }
-        Target::Queue(queue) => check_queue(is_generic, queue),
-        Target::Broadcast(BroadcastTarget {
-            channel,
-            module,
-            broadcast_name,
-            ..
-        }) => failed_checks([
-            (
-                is_generic,
-                ".target.broadcast",
-                "framework generic has no broadcasts: write http, or cabloy4 or vona as \
-                 app.framework",
-            ),
-            (
-                channel.is_empty(),
-                ".target.broadcast.channel",
-                "write the app's channel, such as broadcast_shop:",
-            ),
-            (
-                module.is_empty(),
-                ".target.broadcast.module",
-                "write the module's name",
-            ),
-            (
-                broadcast_name.is_empty(),
-                ".target.broadcast.broadcastName",
-                "write the broadcast's name",
-            ),
-        ]),
-        Target::Command(_) => Vec::new(),
-        Target::WarmUp(WarmUpTarget { tenants }) => {
-            let is_subdomain = |tenant: &String| {
-                tenant
-                    .chars()
-                    .all(|char| char.is_ascii_alphanumeric() || "-_.".contains(char))
-            };
-            failed_checks([
-                (
-                    framework != Framework::Cabloy4,
-                    ".target.warmUp",
-                    "only apps of framework cabloy4 are warmed up: take it out",
-                ),
-                (
-                    !tenants.iter().all(is_subdomain),
-                    ".target.warmUp.tenants",
-                    "write subdomains: letters, digits, -, _ and .; empty for the default tenant",
-                ),
-            ])
-        }
+        Target::Http(http) => check_headers(".target.http.headers", &http.headers),
+        _ => Vec::new(),
     }
-}
-
-fn check_queue(is_generic: bool, target: &QueueTarget) -> Vec<FieldError> {
-    let QueueTarget {
-        prefix,
-        queue,
-        module,
-        queue_name,
-        ..
-    } = target;
-    failed_checks([
-        (
-            is_generic,
-            ".target.queue",
-            "framework generic has no queues: write http, or cabloy4 or vona as app.framework",
-        ),
-        (
-            prefix.is_empty(),
-            ".target.queue.prefix",
-            "write the prefix of the app's queues, such as bull_shop:queue",
-        ),
-        (
-            queue.is_empty() || queue.contains(':'),
-            ".target.queue.queue",
-            "write the queue's name in Redis, such as -||shop-report||render; it has no colons",
-        ),
-        (
-            module.is_empty(),
-            ".target.queue.module",
-            "write the module's name",
-        ),
-        (
-            queue_name.is_empty(),
-            ".target.queue.queueName",
-            "write the queue's name",
-        ),
-    ])
 }
 
 /// Returns field and message of each check whose first value is `true`, which means that it has failed.
