@@ -16,7 +16,7 @@ use cabloy_agent::pod::drain_socket;
 use cabloy_agent::roles::probe_command::{self, Probe};
 use cabloy_crds::agent_config::HostPort;
 use cabloy_crds::names::{AGENT_PORT, CONFIG_DIR, NOTIFY_DIR, SECRETS_DIR, STATE_DIR};
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_engine::startup::RuntimeEnvironment;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};

@@ -47,7 +47,7 @@ use self::kubectl::Kubectl;
 use crate::exit_code::Failure;
 use crate::format::url_path;
 use crate::invocation::command_name;
-use crate::model::app::{self, App};
+use crate::model::app::{build, App};
 use crate::model::history::{check_name, complete};
 use crate::model::pod;
 use crate::model::problems::Operator;
@@ -277,7 +277,7 @@ impl Cluster {
         (agents, error): (BTreeMap<String, AgentStatus>, Option<String>),
         operator: &Operator,
     ) -> App {
-        let mut app = app::app_with(
+        let mut app = build::app_with(
             resource,
             Some(pods),
             events,

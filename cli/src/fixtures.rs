@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, client::Body};
 use serde_json::{Value, json};
 
-use crate::model::app::{App, app};
+use crate::model::app::{App, build::app};
 
 /// 10:15 in Shanghai.
 pub fn now() -> Timestamp {
@@ -283,7 +283,7 @@ pub fn sharded(third: Option<&str>) -> (CabloyCluster, crate::model::app::App) {
         schedules: serde_json::from_value(shards).unwrap(),
         ..leader()
     };
-    let app = crate::model::app::app(
+    let app = crate::model::app::build::app(
         &resource,
         None,
         &[(leader.pod.clone(), leader)].into(),

@@ -27,7 +27,7 @@ use kube::ResourceExt as _;
 use crate::exit_code::Failure;
 use crate::format;
 use crate::lookup::{find, select};
-use crate::model::app::validated;
+use crate::model::app::build::validated;
 use crate::model::schedule::next_ticks;
 
 /// Request of a user. Agents run each id once, so a repeated request does no harm.

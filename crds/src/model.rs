@@ -8,6 +8,7 @@ pub mod enums;
 pub mod failed_ticks;
 pub mod finished_run;
 pub mod framework_keys;
+pub mod job_request;
 pub mod lost_pod;
 pub mod message;
 pub mod names;

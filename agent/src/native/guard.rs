@@ -3,7 +3,7 @@
 //! During a rollout, pods of an older revision delete schedules that the newest revision has added. The guard restores
 //! them. It also removes old jobs, because `CabloyJS` keeps all of them.
 //!
-//! * `lost_schedules` decides which schedules are missing. `restore_and_trim` restores them.
+//! * `lost_schedules` decides which schedules are missing. `session` restores them.
 //! * Each poll also updates the `results`, because they need the same snapshot of Redis.
 //! * `event_wait` delays the next poll until something happens, except during a `recent_move` of the queues.
 //! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
@@ -12,7 +12,7 @@ mod event_wait;
 pub mod heartbeat;
 mod lost_schedules;
 mod recent_move;
-mod restore_and_trim;
+mod session;
 pub mod startup_flags;
 
 use std::collections::BTreeSet;
@@ -28,7 +28,7 @@ use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;
 
 use self::recent_move::RecentMove;
-use self::restore_and_trim::{GuardSession, Restored};
+use self::session::{GuardSession, Restored};
 use super::results::{self, PollContext};
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};

@@ -6,7 +6,7 @@ use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::job_report::Jobs;
 use cabloy_crds::names::AGENT_CONTAINER;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
 
 use crate::cluster::Cluster;

@@ -482,7 +482,7 @@ mod tests {
         let mut resource = shop(&json!({}));
         let checks = |resource: &CabloyCluster| {
             let agents = [(leader().pod, leader())].into();
-            let app = crate::model::app::app(resource, Some(&pods()), &agents, now());
+            let app = crate::model::app::build::app(resource, Some(&pods()), &agents, now());
             let conditions = &resource.status.as_ref().unwrap().conditions;
             app_checks(&app, conditions, &ClusterArgs::default(), Some(&zone()))
         };

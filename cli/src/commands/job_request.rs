@@ -5,7 +5,7 @@ use std::time::Instant;
 use anyhow::anyhow;
 use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobReceipt, JobRequest, JobSelector};
 use cabloy_crds::queue_report::FailedJobs;
 use cabloy_crds::request::Request;
 use cabloy_crds::task_id::TaskId;

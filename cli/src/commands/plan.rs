@@ -33,7 +33,7 @@ use self::report::{Report, Section};
 use crate::cluster::{Cluster, ClusterArgs, failure, with_spec};
 use crate::exit_code::Failure;
 use crate::manifest::{self, Manifest};
-use crate::model::app::validated;
+use crate::model::app::build::validated;
 use crate::terminal;
 
 const REFUSED: &str = "the API server refuses the file";

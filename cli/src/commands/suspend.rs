@@ -42,7 +42,7 @@ pub async fn run(args: SuspendWithReasonArgs) -> Result<(), Failure> {
         args.subject(),
         args.cluster.command(&resume),
     ));
-    if args.all && crate::model::app::may_have_unlisted_native(&cluster.resource().await?) {
+    if args.all && crate::model::app::build::may_have_unlisted_native(&cluster.resource().await?) {
         terminal::print(&format!("{}\n", cabloy_crds::texts::EN.not_watched));
     }
     Ok(())

@@ -4,7 +4,7 @@ use cabloy_crds::enums::Framework;
 use cabloy_crds::framework_keys::is_named_tenant;
 use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::native_requests::{JobAction, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobSelector};
 use cabloy_crds::queue_report::{JobData, JobDetails, MAX_JOB_DATA};
 use cabloy_crds::texts::{Texts, fill};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};

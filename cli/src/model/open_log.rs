@@ -137,7 +137,7 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{leader, now, pods, shop, state};
-    use crate::model::app::app;
+    use crate::model::app::build::app;
 
     const MIGRATE: &str = "startup/migrate";
 

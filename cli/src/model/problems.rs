@@ -263,7 +263,7 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{leader, now, pods, shop};
-    use crate::model::app::app_with;
+    use crate::model::app::build::app_with;
 
     fn reasons(
         stored: &[ProblemKind],

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::schedule_view::ScheduleView;
 
 use super::job::{failed_link, jobs_link};

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use cabloy_crds::job_causes::Cause;
-use cabloy_crds::native_requests::{JobAction, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobSelector};
 use cabloy_crds::queue_report::{FailedJob, FailedJobs};
 use cabloy_crds::texts::fill;
 use jiff::Timestamp;

@@ -6,7 +6,7 @@ use askama::Template;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::job_pattern::PatternError;
 use cabloy_crds::job_report::{Job, JobState};
-use cabloy_crds::native_requests::{JobAction, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobSelector};
 use cabloy_crds::queue_report::JobData;
 use jiff::tz::TimeZone;
 

@@ -5,7 +5,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::QueueReport;
 use jiff::Timestamp;
 

@@ -3,7 +3,7 @@
 use askama::Template;
 use cabloy_crds::framework_keys::{DEFAULT_TENANT, NO_TENANT};
 use cabloy_crds::job_report::{Job, Jobs};
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{QueueCounts, QueueReport};
 use cabloy_crds::texts::fill;
 use jiff::Timestamp;

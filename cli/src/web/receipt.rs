@@ -1,6 +1,6 @@
 //! What a page says after a button has stored a request. This module does no I/O.
 
-use cabloy_crds::native_requests::{JobAction, JobReceipt};
+use cabloy_crds::job_request::{JobAction, JobReceipt};
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::texts::fill;
 

@@ -8,7 +8,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
 use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::{Request, new_id};
 use cabloy_crds::schedule_view::ScheduleView;
 use cabloy_crds::texts::fill;

@@ -10,7 +10,7 @@ use cabloy_crds::activity::{Activity, Query};
 use cabloy_crds::history::{History, Row};
 use cabloy_crds::invocation::Invocation;
 use cabloy_crds::job_report::Jobs;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
 use cabloy_crds::request::{Backfill, Request};
 use cabloy_crds::{CabloyCluster, task_id::TaskId};
@@ -24,7 +24,7 @@ use crate::cluster::queues::{failed_jobs_path, jobs_path, queues_path};
 use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
 use crate::format::local_zone;
-use crate::model::app::{self, App};
+use crate::model::app::{build, App};
 use crate::model::jobs::request_invocation;
 use crate::model::run_log::Excerpt;
 use crate::user_request::{self, ONE_TICK, UserRequest};
@@ -232,7 +232,7 @@ impl Source {
                 let now = jiff::Timestamp::now();
                 Ok(apps
                     .iter()
-                    .map(|resource| app::app_with(resource, None, &[], &agents, &operator, now))
+                    .map(|resource| build::app_with(resource, None, &[], &agents, &operator, now))
                     .collect())
             }
             Self::Laptop(laptop) => Ok(vec![laptop.app.borrow().clone()]),

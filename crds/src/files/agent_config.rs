@@ -36,7 +36,7 @@ use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
 };
-use crate::model::native_requests::{JobAction, JobReceipt, JobRequest, NativeRequests};
+use crate::model::{job_request::{JobAction, JobReceipt, JobRequest}, native_requests::NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };

@@ -1,6 +1,5 @@
-//! Requests of people for the schedules and queues that the app itself declares.
+//! Requests of people to retry, remove or cancel the jobs of a queue, and their receipts.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 
 use jiff::Timestamp;
@@ -11,30 +10,11 @@ use crate::syntax::invocation::Invocation;
 use crate::syntax::is_default;
 use crate::syntax::job_pattern::JobPattern;
 
-/// Name by which a suspension means all native schedules.
-pub const ALL_NATIVE: &str = "app/*";
-
 /// Maximum length of a field of a request for jobs, in bytes. The app chooses the ids, and some are whole URLs.
 const MAX_FIELD: usize = 4_096;
 
 /// Start of the field with a pattern.
 const MATCH: &str = "match=";
-
-/// Requests for native schedules.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct NativeRequests {
-    /// Names of suspended schedules, or [`ALL_NATIVE`].
-    pub suspended: BTreeSet<String>,
-    /// Open manual runs by schedule and id, each with the time at which the operator accepted it.
-    pub triggers: BTreeMap<String, BTreeMap<String, Timestamp>>,
-}
-
-/// Returns whether these suspensions stop a native schedule.
-#[must_use]
-pub fn suspends(suspended: &BTreeSet<String>, name: &str) -> bool {
-    suspended.contains(name) || suspended.contains(ALL_NATIVE)
-}
 
 /// Some of the jobs of a queue.
 #[serde_with::skip_serializing_none]
@@ -381,16 +361,4 @@ mod tests {
         assert_eq!(arguments("-V1"), "cabloy retry -- sync -V1");
     }
 
-    #[test]
-    fn a_native_schedule_is_suspended_by_its_name_or_with_all_native_ones() {
-        for (part, expected) in [
-            ("app/shop.pay", true),
-            ("app/*", true),
-            ("app/shop.mail", false),
-            ("*", false),
-        ] {
-            let suspended = BTreeSet::from([part.to_owned()]);
-            assert_eq!(suspends(&suspended, "app/shop.pay"), expected, "{part}");
-        }
-    }
 }

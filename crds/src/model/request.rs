@@ -9,7 +9,7 @@ use std::fmt;
 use jiff::{SignedDuration, Timestamp, civil::DateTime, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 
-use super::native_requests::{JobAction, JobRequest};
+use super::job_request::{JobAction, JobRequest};
 use super::object_names::{
     ABANDON_MOVE, BACKFILL, CANCEL, CANCEL_JOB, CONFIRM_MOVE, DISMISS, REMOVE, RERUN, RETRY,
     REWIND, SKIP_REDIS_TEST, SUSPEND, TEST_NOTIFICATIONS, TRIGGER,

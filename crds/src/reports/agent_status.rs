@@ -88,7 +88,7 @@ pub struct AgentStatus {
         deserialize_with = "super::lists::each_request",
         skip_serializing_if = "Vec::is_empty"
     )]
-    pub job_receipts: Vec<crate::native_requests::JobReceipt>,
+    pub job_receipts: Vec<crate::job_request::JobReceipt>,
     /// Load of the Redis servers of all roles. Only the leader reports it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub redis_servers: Vec<crate::reports::redis_load::ServerLoad>,

@@ -11,7 +11,7 @@ use super::queue_report::{
 };
 use crate::message;
 use crate::message::Message;
-use crate::native_requests::JobSelector;
+use crate::job_request::JobSelector;
 use crate::problem::ProblemKind;
 use crate::remedy::{JobName, Remedy};
 use crate::syntax::is_default;

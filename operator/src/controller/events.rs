@@ -11,7 +11,7 @@ use cabloy_crds::CabloyClusterStatus;
 use cabloy_crds::agent_config::Queues;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::message;
-use cabloy_crds::native_requests::{JobAction, JobReceipt, JobRequest};
+use cabloy_crds::job_request::{JobAction, JobReceipt, JobRequest};
 use cabloy_crds::one_line::one_line;
 use cabloy_crds::problem::{Source, Trait};
 use cabloy_crds::remedy::{Place, Remedy};

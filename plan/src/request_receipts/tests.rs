@@ -283,7 +283,7 @@ fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
 
 #[test]
 fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
-    use cabloy_crds::native_requests::JobReceipt;
+    use cabloy_crds::job_request::JobReceipt;
     use cabloy_crds::object_names::{CANCEL_JOB, REMOVE, RETRY};
 
     for (annotation, request) in [

@@ -9,7 +9,7 @@ use cabloy_crds::agent_config::{Schedule, Startup};
 use cabloy_crds::names::MAX_PERSON;
 use cabloy_crds::object_names::{BACKFILL, SUSPEND, TRIGGER};
 use cabloy_crds::request::{ALL, ANNOTATIONS, Backfill, MAX_PARTS, Request, Trigger, parts};
-use cabloy_crds::{native_requests::JobRequest, task_id::is_native};
+use cabloy_crds::{job_request::JobRequest, task_id::is_native};
 use cabloy_crds::{resource::StartupRun, schedule_state::is_ahead, task_id::TaskId};
 use cabloy_engine::schedule::Timetable;
 use jiff::Timestamp;

@@ -13,7 +13,7 @@ use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::job_causes::{Causes, SAMPLE_SIZE, sample_ranks};
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::job_report::Job;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs};
 use futures::TryStreamExt as _;
 use jiff::Timestamp;

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use cabloy_crds::enums::Framework;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{JobData, MAX_JOB_DATA};
 use futures::StreamExt as _;
 use redis::Script;

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::Cursor;
 
 /// Jobs that a client asks for.

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use cabloy_crds::foreign_text::ForeignText;
 use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{JobDetails, JobFailure, MAX_STACK};
 use futures::TryStreamExt as _;
 use jiff::Timestamp;

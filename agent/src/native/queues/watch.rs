@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_crds::agent_status::Problem;
-use cabloy_crds::native_requests::JobReceipt;
+use cabloy_crds::job_request::JobReceipt;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::queue_report::{QueueCounts, QueueReport, StallingJob};
 use cabloy_redlock::ErrorKind;

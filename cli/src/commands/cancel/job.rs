@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use cabloy_crds::job_report::{Job, JobState};
-use cabloy_crds::native_requests::{JobAction, JobRequest, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobRequest, JobSelector};
 use cabloy_crds::request::Request;
 use cabloy_crds::texts::EN;
 use jiff::Timestamp;

@@ -288,7 +288,7 @@ mod tests {
             .unwrap();
         cluster.metadata.namespace = Some("dev".into());
         let mut validated =
-            crate::model::app::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
+            crate::model::app::build::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
         let rerun = cabloy_crds::request::Request::Rerun("migrate".into(), "2".into());
         validated.requests.runs.push((rerun, false));
         let laptop = Laptop {

@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::log::{leads, startups};
 use super::session::Session;
-use crate::model::app::{self, App, AppState};
+use crate::model::app::{build, App, AppState};
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 
@@ -42,7 +42,7 @@ pub fn app(session: &Session, agents: &BTreeMap<String, AgentStatus>, now: Times
         status: Some(status),
         ..session.cluster().clone()
     };
-    let mut app = app::app_with(&cluster, None, &[], agents, &Operator::Absent, now);
+    let mut app = build::app_with(&cluster, None, &[], agents, &Operator::Absent, now);
     app.has_queues = session.file().queues.is_some();
     app.watches_redis = false;
     app.pods = agents.values().map(pod).collect();

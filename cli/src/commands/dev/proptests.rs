@@ -153,7 +153,7 @@ fn mounted(cluster: &CabloyCluster) -> TempDir {
         agent_pull_policy: "Never".into(),
         agent_resources: ResourceRequirements::default(),
     };
-    let validated = crate::model::app::validated(cluster, Timestamp::now()).unwrap();
+    let validated = crate::model::app::build::validated(cluster, Timestamp::now()).unwrap();
     let prepared = build(&validated, &ObservedState::default(), &settings).unwrap();
     let folder = TempDir::new().unwrap();
     let mount = |name: String, path: &str| {

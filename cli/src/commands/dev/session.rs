@@ -19,7 +19,7 @@ use super::log::{Line, leads};
 use super::preview::Preview;
 use crate::exit_code::Failure;
 use crate::manifest::Manifest;
-use crate::model::app::validated;
+use crate::model::app::build::validated;
 use crate::spec_diff::differences;
 use crate::user_request::{self, Edit, UserRequest};
 

@@ -138,7 +138,7 @@ mod tests {
     use super::super::report::Report;
     use super::*;
     use crate::fixtures::{golden, now, shop};
-    use crate::model::app::validated;
+    use crate::model::app::build::validated;
 
     #[test]
     fn edits_are_shown_with_their_effects() {

@@ -69,7 +69,7 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{client, file_with, now, shop};
-    use crate::model::app::validated;
+    use crate::model::app::build::validated;
 
     /// Returns the output for a resource with a password, if the API server gives this answer.
     async fn output(code: u16, answer: Value, in_file: &FileObjects) -> String {

@@ -188,7 +188,7 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{file_with, now, shop};
-    use crate::model::app::validated;
+    use crate::model::app::build::validated;
 
     #[test]
     fn a_dry_run_does_not_depend_on_the_version_of_the_workload() {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::{Cursor, FailedJobs};
 use cabloy_crds::texts::{EN, fill};
 use jiff::tz::TimeZone;

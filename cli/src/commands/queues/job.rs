@@ -3,7 +3,7 @@
 use anyhow::anyhow;
 use cabloy_crds::enums::Framework;
 use cabloy_crds::job_report::{Job, Jobs};
-use cabloy_crds::native_requests::{JobAction, JobSelector};
+use cabloy_crds::job_request::{JobAction, JobSelector};
 use cabloy_crds::queue_report::JobData;
 use cabloy_crds::texts::EN;
 use jiff::tz::TimeZone;

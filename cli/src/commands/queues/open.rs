@@ -1,7 +1,7 @@
 //! `cabloy queues NAME`: shows the counts of a queue, its active jobs, and the next waiting and delayed ones.
 
 use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::native_requests::JobSelector;
+use cabloy_crds::job_request::JobSelector;
 use cabloy_crds::queue_report::QueueReport;
 use cabloy_crds::texts::EN;
 use jiff::Timestamp;

@@ -472,7 +472,7 @@ mod tests {
         .unwrap();
         let agents = [(leader.pod.clone(), leader)].into();
         let pods = fixtures::pods();
-        let app = crate::model::app::app(&shop(&json!({})), Some(&pods), &agents, fixtures::now());
+        let app = crate::model::app::build::app(&shop(&json!({})), Some(&pods), &agents, fixtures::now());
         golden(
             "missed.txt",
             &status(&app, &zone(), &ClusterArgs::default()),
@@ -496,7 +496,7 @@ mod tests {
     fn the_summary_of_the_operator_is_shown_without_an_agent() {
         let app = App {
             summary_only: Some("you lack the right to get pods/proxy".into()),
-            ..crate::model::app::app(
+            ..crate::model::app::build::app(
                 &shop(&json!({})),
                 Some(&fixtures::pods()),
                 &std::collections::BTreeMap::new(),
@@ -514,7 +514,7 @@ mod tests {
         let mut cluster = shop(&json!({}));
         cluster.status = None;
         let agents = std::collections::BTreeMap::new();
-        let app = crate::model::app::app(&cluster, Some(&[]), &agents, fixtures::now());
+        let app = crate::model::app::build::app(&cluster, Some(&[]), &agents, fixtures::now());
         golden(
             "unseen.txt",
             &status(&app, &zone(), &ClusterArgs::default()),
@@ -606,7 +606,7 @@ queue   [#####---------------] 25%   50000/200000   12s
         ] {
             let mut leader = leader();
             leader.native_schedules = native;
-            let app = crate::model::app::app(
+            let app = crate::model::app::build::app(
                 &shop(&serde_json::json!({})),
                 None,
                 &[(leader.pod.clone(), leader)].into(),
@@ -702,7 +702,7 @@ queue   [#####---------------] 25%   50000/200000   12s
         let agents = std::collections::BTreeMap::new();
         let pods = fixtures::pods();
         let resource = shop(&json!({}));
-        let mut app = crate::model::app::app(&resource, Some(&pods), &agents, fixtures::now());
+        let mut app = crate::model::app::build::app(&resource, Some(&pods), &agents, fixtures::now());
         assert!(headline(&app).contains("  1 of 2 pods ready  "));
         app.pods[0].draining = true;
         assert!(headline(&app).contains("  0 of 1 pods ready  "));
@@ -716,7 +716,7 @@ queue   [#####---------------] 25%   50000/200000   12s
         resource.status.as_mut().unwrap().workloads = serde_json::from_value(workloads).unwrap();
         let agents = std::collections::BTreeMap::new();
         let unready = &fixtures::pods()[1..];
-        let app = crate::model::app::app(&resource, Some(unready), &agents, fixtures::now());
+        let app = crate::model::app::build::app(&resource, Some(unready), &agents, fixtures::now());
         let line = headline(&app);
         assert!(
             line.contains("  2 of 3 pods ready, 2 without the agent  "),
