@@ -4,7 +4,7 @@
 // these rules to the same list of releases, so all agree on one owner of each schedule, and none overwrites another.
 'use strict';
 
-/** Time for which a difference must last. A worker, another writer and the agent's guard each end theirs sooner. */
+/** A schedule looks missing for a moment while a worker adds its next job. Wait this long before restoring it. */
 const CONFIRM_MS = 3000;
 
 /** Time that the owner has to add a schedule. It may not serve that tenant. */

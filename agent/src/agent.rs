@@ -194,8 +194,8 @@ impl Agent {
             runs::candidacy::run_leadership(runs.clone(), drainer.lease_released(), end.clone()),
         );
         tasks.spawn_graceful(
-            "runner",
-            runs::runner::serve_leader(runs.clone(), memory.clone(), end.clone()),
+            "delegate",
+            runs::delegate::serve_leader(runs.clone(), memory.clone(), end.clone()),
         );
         tasks.spawn(
             "run-heartbeats",

@@ -1,5 +1,7 @@
-//! Sidecar agent of a CabloyJS app. The agents elect one leader with Redlock. The leader runs schedules and startup
-//! tasks by calling its app.
+//! Sidecar agent of a CabloyJS app. The agents elect one leader, which runs schedules and startup tasks in its app.
+//!
+//! This crate does the I/O: `crates/redlock` elects, and `crates/engine` schedules. `crates/plan` renders the sidecar and
+//! the `ConfigMaps` that it reads.
 //!
 //! The modules stand in layers. Each imports only those below it, and `make lint` checks that.
 //!

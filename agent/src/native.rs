@@ -28,16 +28,16 @@ use std::sync::Arc;
 
 use cabloy_crds::queue_report::QueueCounts;
 
-use self::guard::GuardFindings;
-use self::queues::{QueueCache, QueueFindings};
+use self::guard::GuardOutput;
+use self::queues::{QueueCache, QueueOutput};
 use crate::pod::duty::LastReport;
 
 /// Latest results of the tasks of this module.
 #[derive(Debug, Default)]
 pub(crate) struct Native {
-    pub guard: LastReport<GuardFindings>,
+    pub guard: LastReport<GuardOutput>,
     pub takeover: LastReport<()>,
-    pub queues: LastReport<QueueFindings>,
+    pub queues: LastReport<QueueOutput>,
     /// Counts for `/queues`, which followers serve too.
     pub queue_cache: QueueCache,
 }
@@ -45,6 +45,6 @@ pub(crate) struct Native {
 impl Native {
     /// Returns the leader's last counts. `None` on a follower, or while the queues are unknown.
     pub(crate) fn queue_counts(&self) -> Option<Arc<[QueueCounts]>> {
-        self.queues.get().findings.counts
+        self.queues.get().output.counts
     }
 }

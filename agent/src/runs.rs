@@ -5,7 +5,7 @@
 //!
 //! * `candidacy` decides whether this agent wants to lead, and starts a `leader` for each term that it wins.
 //! * `config_version` withdraws that candidacy while other agents have a newer configuration.
-//! * `runner` calls the app for a leader in another pod.
+//! * `delegate` calls the app for a leader in another pod.
 //! * `calls` makes a call to one of the [`targets`], and records its result. `call_recovery` does so after a restart.
 //! * `gate` keeps the pod unready until its startup tasks are done. `keep_warm` repeats its warm-up.
 //! * `heartbeats` shows that a long call is still alive, and `ledger_copy` refills masters that lost their data.
@@ -14,6 +14,7 @@ pub(crate) mod call_recovery;
 mod calls;
 pub(crate) mod candidacy;
 pub(crate) mod config_version;
+pub(crate) mod delegate;
 pub(crate) mod gate;
 pub(crate) mod heartbeats;
 pub(crate) mod keep_warm;
@@ -21,7 +22,6 @@ mod leader;
 pub(crate) mod ledger_copy;
 mod mailbox;
 mod pod_age;
-pub(crate) mod runner;
 mod state;
 mod status_board;
 mod step_down;

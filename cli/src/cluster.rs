@@ -47,7 +47,7 @@ use self::kubectl::Kubectl;
 use crate::exit_code::Failure;
 use crate::format::url_path;
 use crate::invocation::command_name;
-use crate::model::app::{build, App};
+use crate::model::app::{App, build};
 use crate::model::history::{check_name, complete};
 use crate::model::pod;
 use crate::model::problems::Operator;

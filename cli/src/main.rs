@@ -5,7 +5,6 @@ mod command_groups;
 mod commands;
 mod examples;
 mod exit_code;
-mod facts;
 #[cfg(test)]
 mod fixtures;
 mod format;
@@ -17,6 +16,7 @@ mod model;
 mod next_command;
 mod signals;
 mod spec_diff;
+mod status_entries;
 mod suspension;
 mod terminal;
 mod user_request;

@@ -1,7 +1,7 @@
 //! The one list of what a person should know about an app. `cabloy status` and the first page of
 //! the dashboard both show all of it, so neither can hide what the other one names.
 //!
-//! To add a fact, write a method of [`Collector`], and call it in [`facts`]. This module does no
+//! To add an entry, write a method of [`Collector`], and call it in [`status_entries`]. This module does no
 //! I/O.
 
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ use crate::next_command::{command_for, next_command, page_of};
 
 /// Something that a person should know about an app.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fact {
+pub struct StatusEntry {
     pub topic: Topic,
     /// Whether somebody should act.
     pub is_fault: bool,
@@ -42,7 +42,7 @@ pub struct Fact {
     pub page: Option<Page>,
 }
 
-/// What a fact is about. Each view places it by that.
+/// What an entry is about. Each view places it by that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topic {
     /// The app is not ready, and no problem says why.
@@ -61,26 +61,31 @@ pub enum Topic {
     Recent,
 }
 
-/// Returns the facts, the cause first. Their commands get the options in `cluster`.
-pub fn facts(app: &App, texts: &Texts, zone: &TimeZone, cluster: &ClusterArgs) -> Vec<Fact> {
+/// Returns the entries, the cause first. Their commands get the options in `cluster`.
+pub fn status_entries(
+    app: &App,
+    texts: &Texts,
+    zone: &TimeZone,
+    cluster: &ClusterArgs,
+) -> Vec<StatusEntry> {
     let collector = Collector {
         app,
         texts,
         zone,
         place: cluster.place(app),
     };
-    let mut facts = Vec::from_iter(collector.unexplained_state());
-    facts.extend(collector.problems());
-    facts.extend(collector.removed_runs());
-    facts.extend(app.pods.iter().flat_map(|pod| collector.state_of(pod)));
-    facts.extend(collector.exits());
-    facts.extend(collector.failed_jobs());
-    facts.extend(collector.missing_details());
-    facts
+    let mut entries = Vec::from_iter(collector.unexplained_state());
+    entries.extend(collector.problems());
+    entries.extend(collector.removed_runs());
+    entries.extend(app.pods.iter().flat_map(|pod| collector.state_of(pod)));
+    entries.extend(collector.exits());
+    entries.extend(collector.failed_jobs());
+    entries.extend(collector.missing_details());
+    entries
 }
 
-impl Fact {
-    /// Creates a fact that needs no action, and of which there is no more to see.
+impl StatusEntry {
+    /// Creates an entry that needs no action, and of which there is no more to see.
     fn note(topic: Topic, title: &str, text: String) -> Self {
         Self {
             topic,
@@ -102,46 +107,46 @@ struct Collector<'a> {
 }
 
 impl Collector<'_> {
-    fn unexplained_state(&self) -> Option<Fact> {
+    fn unexplained_state(&self) -> Option<StatusEntry> {
         let app = self.app;
         let is_explained = app
             .diagnosis
             .iter()
             .any(|finding| finding.reason == app.reason);
-        (app.state == AppState::NotReady && !is_explained).then(|| Fact {
+        (app.state == AppState::NotReady && !is_explained).then(|| StatusEntry {
             is_fault: true,
-            ..Fact::note(Topic::NotReady, self.texts.not_ready, app.message.clone())
+            ..StatusEntry::note(Topic::NotReady, self.texts.not_ready, app.message.clone())
         })
     }
 
-    fn missing_details(&self) -> Option<Fact> {
+    fn missing_details(&self) -> Option<StatusEntry> {
         let why = self.app.summary_only.clone()?;
         let title = self.texts.details_missing;
-        Some(Fact::note(Topic::DetailsMissing, title, why))
+        Some(StatusEntry::note(Topic::DetailsMissing, title, why))
     }
 
-    fn problems(&self) -> Vec<Fact> {
-        let mut facts = Vec::new();
+    fn problems(&self) -> Vec<StatusEntry> {
+        let mut entries = Vec::new();
         // One end of a pod can interrupt many runs.
         let mut named_pods = BTreeSet::new();
         for finding in shown(&self.app.diagnosis) {
             if let Some(fault) = self.app.fault_of(finding) {
                 if named_pods.insert(&fault.pod) {
-                    facts.push(self.pod_fault(finding, fault));
+                    entries.push(self.pod_fault(finding, fault));
                 }
                 continue;
             }
-            if let Some((pod, fact)) = self.interruption(finding)
+            if let Some((pod, entry)) = self.interruption(finding)
                 && named_pods.insert(pod)
             {
-                facts.push(fact);
+                entries.push(entry);
             }
-            facts.push(self.problem(finding));
+            entries.push(self.problem(finding));
         }
-        facts
+        entries
     }
 
-    fn problem(&self, finding: &Finding) -> Fact {
+    fn problem(&self, finding: &Finding) -> StatusEntry {
         let task = finding.task.as_deref();
         let schedule = task
             .filter(|_| finding.kind().source() == Source::Schedule)
@@ -151,7 +156,7 @@ impl Collector<'_> {
             None if finding.pod.is_some() => (Topic::PodFault, &finding.reason),
             None => (Topic::Problem, &finding.reason),
         };
-        Fact {
+        StatusEntry {
             topic,
             is_fault: !finding.is_hint() && !finding.is_progress(),
             title: title.clone(),
@@ -164,9 +169,9 @@ impl Collector<'_> {
         }
     }
 
-    fn pod_fault(&self, finding: &Finding, fault: &PodFault) -> Fact {
+    fn pod_fault(&self, finding: &Finding, fault: &PodFault) -> StatusEntry {
         let (reason, text) = self.app.problem_line(finding, self.texts);
-        Fact {
+        StatusEntry {
             title: reason.to_owned(),
             text: text.to_string(),
             remedies: Vec::new(),
@@ -176,7 +181,7 @@ impl Collector<'_> {
     }
 
     /// Describes a failed run as a fault of its pod, if Kubernetes knows that its app has ended.
-    fn interruption(&self, finding: &Finding) -> Option<(&String, Fact)> {
+    fn interruption(&self, finding: &Finding) -> Option<(&String, StatusEntry)> {
         if !matches!(
             finding.kind(),
             ProblemKind::TickFailed | ProblemKind::TickUnknown | ProblemKind::SchedulePaused
@@ -201,7 +206,7 @@ impl Collector<'_> {
         Some((pod, self.problem(&fault)))
     }
 
-    fn removed_runs(&self) -> impl Iterator<Item = Fact> {
+    fn removed_runs(&self) -> impl Iterator<Item = StatusEntry> {
         self.app.removed_runs.iter().map(|run| {
             let (name, run) = (&run.schedule, &run.result);
             let word = self.texts.verdict(run.verdict);
@@ -214,16 +219,16 @@ impl Collector<'_> {
             let tick = zoned(run.tick, self.zone);
             let text = fill(self.texts.removed_during_run, &[&tick, &result]);
             let history = Suggestion::new("past runs", Remedy::History { task: name.clone() });
-            Fact {
+            StatusEntry {
                 command: history.line(&self.place),
                 page: Some(Page::Activity(name.clone())),
-                ..Fact::note(Topic::Detail, name, text.replace('\n', " "))
+                ..StatusEntry::note(Topic::Detail, name, text.replace('\n', " "))
             }
         })
     }
 
     /// Returns what is wrong with a pod, as far as it is no problem of the app yet.
-    fn state_of(&self, pod: &Pod) -> Vec<Fact> {
+    fn state_of(&self, pod: &Pod) -> Vec<StatusEntry> {
         if pod.draining {
             return Vec::new();
         }
@@ -235,23 +240,23 @@ impl Collector<'_> {
         };
         let note = |text| self.about_pod(Topic::Detail, pod, text);
 
-        let mut facts = Vec::new();
+        let mut entries = Vec::new();
         if let Some(error) = &pod.app_error
             && !is_reported(ProblemKind::AppUnhealthy, None)
             // The error of a pod that migrates is the progress of that.
             && !is_reported(ProblemKind::NativeStartupRunning, None)
         {
-            facts.push(note(fill(self.texts.app_is_unhealthy, &[error])));
+            entries.push(note(fill(self.texts.app_is_unhealthy, &[error])));
         }
         // The problems of the app include those of ready pods.
         if pod.ready {
-            return facts;
+            return entries;
         }
         let is_named = findings
             .iter()
             .any(|finding| finding.pod.as_ref() == Some(&pod.name));
         if let Some(fault) = pod.fault.as_ref().filter(|_| !is_named) {
-            facts.push(Fact {
+            entries.push(StatusEntry {
                 command: fault.more.line(&self.place),
                 ..note(fault.cause.clone())
             });
@@ -263,15 +268,15 @@ impl Collector<'_> {
         };
         for problem in pod.problems.iter().filter(is_new) {
             let message = problem.message();
-            facts.push(Fact {
+            entries.push(StatusEntry {
                 remedies: message.commands(&self.place),
                 ..note(in_zone(&message, self.zone))
             });
         }
-        facts
+        entries
     }
 
-    fn exits(&self) -> impl Iterator<Item = Fact> {
+    fn exits(&self) -> impl Iterator<Item = StatusEntry> {
         self.app.pods.iter().filter_map(|pod| {
             let exit = pod.last_exit.as_ref()?;
             let age = span(exit.at, self.app.read_at);
@@ -280,7 +285,7 @@ impl Collector<'_> {
         })
     }
 
-    fn failed_jobs(&self) -> impl Iterator<Item = Fact> {
+    fn failed_jobs(&self) -> impl Iterator<Item = StatusEntry> {
         self.app.queues_with_failures.iter().filter_map(|queue| {
             let failure = queue.last_failure.as_ref()?;
             let age = span(failure.at, self.app.read_at);
@@ -300,25 +305,25 @@ impl Collector<'_> {
             } else {
                 Page::Queue(queue.name.clone())
             };
-            Some(Fact {
+            Some(StatusEntry {
                 command: command_for(&page).and_then(|more| more.line(&self.place)),
                 page: Some(page),
-                ..Fact::note(Topic::Recent, &queue.name, text)
+                ..StatusEntry::note(Topic::Recent, &queue.name, text)
             })
         })
     }
 
-    fn about_pod(&self, topic: Topic, pod: &Pod, text: String) -> Fact {
+    fn about_pod(&self, topic: Topic, pod: &Pod, text: String) -> StatusEntry {
         let describe = Suggestion::new(
             "more",
             Remedy::DescribePod {
                 pod: pod.name.clone(),
             },
         );
-        Fact {
+        StatusEntry {
             command: describe.line(&self.place),
             page: Some(Page::Pods),
-            ..Fact::note(topic, &pod.name, text)
+            ..StatusEntry::note(topic, &pod.name, text)
         }
     }
 }
@@ -344,10 +349,10 @@ mod tests {
             message: "absent".into(),
             path: Some("queue.json".into()),
         })];
-        facts(&app, &EN, &zone(), &ClusterArgs::default())
+        status_entries(&app, &EN, &zone(), &ClusterArgs::default())
             .into_iter()
-            .filter(|fact| fact.topic == Topic::Detail)
-            .map(|fact| fact.text)
+            .filter(|entry| entry.topic == Topic::Detail)
+            .map(|entry| entry.text)
             .collect()
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Evaluation, Health};
+use cabloy_crds::schedule_state::{Health, ScheduleHealth};
 use cabloy_crds::suspension::covers;
 use cabloy_crds::task_id::TaskId;
 use clap::Args;
@@ -120,7 +120,7 @@ pub async fn await_leader(
         names.retain(|name| {
             includes(&args.names(), name) && !excluded.contains(&TaskId::parse(name).name())
         });
-        let has_acted = |evaluation: Evaluation| {
+        let has_acted = |evaluation: ScheduleHealth| {
             let is_suspended = evaluation.health == Health::Suspended;
             is_suspended == (action == Action::Suspend)
                 && evaluation.problem != Some(ProblemKind::NotReported)

@@ -20,9 +20,9 @@ pub mod texts;
 pub use files::{agent_config, format, master_sets};
 pub use model::{
     adoption, agent_token, agent_version, condition, enums, failed_ticks, finished_run,
-    framework_keys, job_request, lost_pod, message, names, native_requests, object_names, page, problem,
-    redis_client, redis_edit, remedy, request, retry, role_contents, role_move, suspension,
-    switchover, task_id,
+    framework_keys, job_request, lost_pod, message, names, native_requests, object_names, page,
+    problem, redis_client, redis_edit, remedy, request, retry, role_contents, role_move,
+    suspension, switchover, task_id,
 };
 pub use reports::{
     activity, agent_status, history, job_causes, job_report, lists, queue_report, redaction,

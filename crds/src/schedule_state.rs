@@ -92,7 +92,7 @@ impl Health {
 
 /// State of a schedule, with its cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Evaluation {
+pub struct ScheduleHealth {
     /// State of the schedule.
     pub health: Health,
     /// Kind of the problem. `None` if the schedule needs no attention.
@@ -105,7 +105,7 @@ pub struct Evaluation {
     pub lost_pod: Option<LostPod>,
 }
 
-impl Evaluation {
+impl ScheduleHealth {
     /// Creates an evaluation without a problem.
     #[must_use]
     pub fn plain(health: Health) -> Self {
@@ -137,7 +137,7 @@ impl Evaluation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stored {
     /// Last evaluation by the operator.
-    pub evaluation: Evaluation,
+    pub evaluation: ScheduleHealth,
     /// Next tick at that time.
     pub next: Option<Timestamp>,
 }
@@ -161,7 +161,7 @@ pub struct Evidence<'a> {
 
 /// Decides the state of a schedule. `now` comes from the observer's own clock.
 #[must_use]
-pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
+pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> ScheduleHealth {
     let Evidence {
         name,
         is_suspended,
@@ -177,11 +177,11 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
         Some(report) => report.is_suspended(),
     };
     if is_stopped {
-        return Evaluation::plain(Health::Suspended);
+        return ScheduleHealth::plain(Health::Suspended);
     }
     if !has_pod {
         let message = "no schedule runs, because the workloads have no pod: scale one up";
-        return Evaluation::problem(Health::NoPod, ProblemKind::NoPod, message.to_owned());
+        return ScheduleHealth::problem(Health::NoPod, ProblemKind::NoPod, message.to_owned());
     }
 
     if let Some(report) = report {
@@ -201,9 +201,9 @@ pub fn evaluate(evidence: Evidence<'_>, now: Timestamp) -> Evaluation {
 
 /// Decides the state of a schedule by the leader's report alone.
 #[must_use]
-pub fn evaluate_report(report: &ScheduleStatus, now: Timestamp) -> Evaluation {
+pub fn evaluate_report(report: &ScheduleStatus, now: Timestamp) -> ScheduleHealth {
     if report.is_suspended() {
-        return Evaluation::plain(Health::Suspended);
+        return ScheduleHealth::plain(Health::Suspended);
     }
     evaluate_with_report(&report.name, report, now)
 }
@@ -229,13 +229,13 @@ pub fn describe_silence(task: &str, pod: Option<&LostPod>, deadline: Option<Time
     }
 }
 
-fn not_reported(name: &str) -> Evaluation {
+fn not_reported(name: &str) -> ScheduleHealth {
     let message = format!("no leader reports on {name} yet");
-    Evaluation::problem(Health::Unknown, ProblemKind::NotReported, message)
+    ScheduleHealth::problem(Health::Unknown, ProblemKind::NotReported, message)
 }
 
 /// Evaluates a schedule on which no leader reports, from the status of the resource.
-fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> Evaluation {
+fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> ScheduleHealth {
     if let Some(next) = stored.next
         && stored.overdue_in(now).is_none()
     {
@@ -254,14 +254,14 @@ fn evaluate_stored(name: &str, stored: Stored, now: Timestamp) -> Evaluation {
 }
 
 /// Evaluates the leader's report. The first problem that applies decides the state.
-fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> Evaluation {
+fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> ScheduleHealth {
     if let Some(run) = report.runs.iter().find(|run| run.silent) {
         let lost_pod = run.lost_pod();
         let silence = describe_silence(name, lost_pod.as_ref(), run.deadline);
         let message = message!["{name} at ", run.tick, ": ", silence];
-        return Evaluation {
+        return ScheduleHealth {
             lost_pod,
-            ..Evaluation::problem(Health::Unknown, ProblemKind::RunSilent, message)
+            ..ScheduleHealth::problem(Health::Unknown, ProblemKind::RunSilent, message)
         };
     }
 
@@ -289,16 +289,16 @@ fn evaluate_with_report(name: &str, report: &ScheduleStatus, now: Timestamp) -> 
             "run it now",
             Remedy::repeat(name, &report.failed_ticks, Some(tick)),
         );
-        return Evaluation {
+        return ScheduleHealth {
             tick: Some(tick),
-            ..Evaluation::problem(Health::Missed, ProblemKind::TicksMissed, message)
+            ..ScheduleHealth::problem(Health::Missed, ProblemKind::TicksMissed, message)
         };
     }
     evaluate_results(name, report)
 }
 
 /// Evaluates a report without regard to the time.
-fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
+fn evaluate_results(name: &str, report: &ScheduleStatus) -> ScheduleHealth {
     if let Some(stopped) = stopped(name, report) {
         return stopped;
     }
@@ -308,21 +308,21 @@ fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
         (Some(last), _) if last.has_failed() && Some(last.at) > report.dismissed => {
             failed(name, last, &report.failed_ticks)
         }
-        _ if report.ended => Evaluation::plain(Health::Ended),
+        _ if report.ended => ScheduleHealth::plain(Health::Ended),
         _ if report.next.is_none() => {
             let message = format!("the leader has no next tick for {name}");
-            Evaluation::problem(Health::Unknown, ProblemKind::NotReported, message)
+            ScheduleHealth::problem(Health::Unknown, ProblemKind::NotReported, message)
         }
         (None, _) if report.results.len() >= MAX_RESULTS => {
             let message = format!(
                 "no run of {name} finishes: a later tick or a person has cancelled each of \
                  the last {MAX_RESULTS}"
             );
-            Evaluation::problem(Health::Unknown, ProblemKind::TickUnknown, message)
+            ScheduleHealth::problem(Health::Unknown, ProblemKind::TickUnknown, message)
         }
-        (_, Some(retry)) => Evaluation {
+        (_, Some(retry)) => ScheduleHealth {
             message: retry.clone(),
-            ..Evaluation::plain(Health::Running)
+            ..ScheduleHealth::plain(Health::Running)
         },
         (_, None) if let Some(range) = report.failed_ticks.latest_unsuperseded() => {
             let message = message![
@@ -331,26 +331,26 @@ fn evaluate_results(name: &str, report: &ScheduleStatus) -> Evaluation {
                 " failed or was missed, and has not run again"
             ]
             .suggesting(RUN_AGAIN, Remedy::repeat(name, &report.failed_ticks, None));
-            Evaluation {
+            ScheduleHealth {
                 tick: range.trigger.is_none().then_some(range.last),
-                ..Evaluation::problem(Health::Failed, ProblemKind::TickFailed, message)
+                ..ScheduleHealth::problem(Health::Failed, ProblemKind::TickFailed, message)
             }
         }
-        (Some(_), None) => Evaluation::plain(Health::Ok),
-        (None, None) if is_open => Evaluation::plain(Health::Running),
-        (None, None) if !report.results.is_empty() => Evaluation::plain(Health::Cancelled),
-        (None, None) => Evaluation::plain(Health::NotRunYet),
+        (Some(_), None) => ScheduleHealth::plain(Health::Ok),
+        (None, None) if is_open => ScheduleHealth::plain(Health::Running),
+        (None, None) if !report.results.is_empty() => ScheduleHealth::plain(Health::Cancelled),
+        (None, None) => ScheduleHealth::plain(Health::NotRunYet),
     }
 }
 
 /// Evaluates a schedule that a failure or the app has stopped.
-fn stopped(name: &str, report: &ScheduleStatus) -> Option<Evaluation> {
+fn stopped(name: &str, report: &ScheduleStatus) -> Option<ScheduleHealth> {
     if report.disabled {
         let message = format!(
             "the app wants no further ticks of {name} (410); edit the schedule to start it again"
         );
         let kind = ProblemKind::ScheduleDisabled;
-        return Some(Evaluation::problem(Health::Disabled, kind, message));
+        return Some(ScheduleHealth::problem(Health::Disabled, kind, message));
     }
     if !report.paused {
         return None;
@@ -368,7 +368,7 @@ fn stopped(name: &str, report: &ScheduleStatus) -> Option<Evaluation> {
     ]
     .suggesting("an edit or a manual run ends the pause", remedy);
     let kind = ProblemKind::SchedulePaused;
-    Some(Evaluation::problem(Health::Paused, kind, message))
+    Some(ScheduleHealth::problem(Health::Paused, kind, message))
 }
 
 /// Returns the latest missed tick, unless a run has succeeded or failed since.
@@ -386,17 +386,17 @@ fn missed_tick(report: &ScheduleStatus) -> Option<Timestamp> {
 }
 
 /// Evaluates a schedule whose last run did not succeed.
-fn failed(name: &str, last: &FinishedRun, failed_ticks: &FailedTicks) -> Evaluation {
+fn failed(name: &str, last: &FinishedRun, failed_ticks: &FailedTicks) -> ScheduleHealth {
     let (health, kind) = match last.verdict {
         Verdict::Unknown => (Health::Unknown, ProblemKind::TickUnknown),
         _ => (Health::Failed, ProblemKind::TickFailed),
     };
     let message = message!["{name} at ", last.tick, ": ", last.failure()]
         .suggesting(RUN_AGAIN, last.remedy(name, failed_ticks));
-    Evaluation {
+    ScheduleHealth {
         // A native schedule cannot run a past tick.
         tick: (last.trigger.is_none() && !is_native(name)).then_some(last.tick),
-        ..Evaluation::problem(health, kind, message)
+        ..ScheduleHealth::problem(health, kind, message)
     }
 }
 

@@ -10,4 +10,4 @@ mod subjects;
 
 pub use deduplication::{NotificationLog, pending_alerts};
 pub use problems::{Problems, SeenProblems};
-pub use subjects::{Item, Kind, State, Subject, of_schedules, of_startups};
+pub use subjects::{AlertEntry, Kind, State, Subject, of_schedules, of_startups};

@@ -1,4 +1,4 @@
-//! Describes a call of the app. Leaders, runners, gates and restarted agents all make calls, but this crate does no
+//! Describes a call of the app. Leaders, delegates, gates and restarted agents all make calls, but this crate does no
 //! I/O. So each of them returns a [`CallRequest`], and the agent sends it.
 
 use std::sync::Arc;

@@ -64,7 +64,7 @@ pub fn recoverable_calls(
     rules: Rules,
     now: Timestamp,
 ) -> Vec<RecoveredCall> {
-    if !rules.hold(Rule::RecoverCalls) {
+    if !rules.enforce(Rule::RecoverCalls) {
         return Vec::new();
     }
     // If the file does not contain the pod's revision, the agent does not know its tasks and queries none.
@@ -89,10 +89,10 @@ pub fn recoverable_calls(
         }
 
         let mut call = recorded_call(record, &claimed, file, &tasks)?;
-        if !call.target.is_idempotent() && rules.hold(Rule::RecoverOnlyIdempotent) {
+        if !call.target.is_idempotent() && rules.enforce(Rule::RecoverOnlyIdempotent) {
             return None;
         }
-        call.is_query = rules.hold(Rule::RecoverByQuery);
+        call.is_query = rules.enforce(Rule::RecoverByQuery);
         Some(RecoveredCall {
             start: call,
             token: record.token,

@@ -112,11 +112,12 @@ impl VersionMonitor {
     /// Returns whether an agent with this version must leave the lease to others.
     #[must_use]
     pub fn is_outdated(&self, version: u64) -> bool {
-        let has_newer_candidate = version < self.announced || !self.rules.hold(Rule::LeadIfAlone);
+        let has_newer_candidate =
+            version < self.announced || !self.rules.enforce(Rule::LeadIfAlone);
         version > 0
             && version < self.overdue
             && has_newer_candidate
-            && self.rules.hold(Rule::ResignIfOutdated)
+            && self.rules.enforce(Rule::ResignIfOutdated)
     }
 
     /// Starts a round. Returns what to write before the announcements are read, or `None` if the round needs no Redis.
@@ -157,7 +158,7 @@ impl VersionMonitor {
         }
 
         let (version, since) = *self.awaited.get_or_insert((own.version, now));
-        if now.since(since) < MAX_LAG && self.rules.hold(Rule::WaitForKubelet) {
+        if now.since(since) < MAX_LAG && self.rules.enforce(Rule::WaitForKubelet) {
             return Some(only_reads);
         }
         Some(Announcements {
@@ -173,7 +174,7 @@ impl VersionMonitor {
         self.leader = read.leader;
         self.overdue = self.overdue.max(of_follower);
         // The follower for which a leader has resigned leads now, and announces as leader.
-        self.announced = if self.rules.hold(Rule::StayOutdated) {
+        self.announced = if self.rules.enforce(Rule::StayOutdated) {
             of_leader.max(of_follower)
         } else {
             of_follower

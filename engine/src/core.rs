@@ -11,7 +11,7 @@
 //! * `shard_count_edits`: an edit of the number of shards
 //! * `schedules` and `startup_claims`: run schedules and startup tasks
 //! * `concurrency_limit` and `commands`: the limit of concurrent calls, and the room for commands
-//! * `any_pod_assignment` and `runner_selection`: attempts on other pods, and the choice of a pod
+//! * `any_pod_assignment` and `delegate_selection`: attempts on other pods, and the choice of a pod
 //! * `missing_routes`: schedules whose route only some workloads have
 //! * `retry_during_rollout`: retries that wait for a pod of the newest revision
 //! * `removed_schedules`: open runs of schedules that the file no longer contains
@@ -25,13 +25,13 @@ mod any_pod_assignment;
 mod claims;
 mod commands;
 mod concurrency_limit;
+mod delegate_selection;
 mod events;
 mod garbage_collection;
 mod ledger_polling;
 mod missing_routes;
 mod removed_schedules;
 mod retry_during_rollout;
-mod runner_selection;
 mod saves;
 mod schedule_loading;
 mod schedules;
@@ -54,11 +54,11 @@ use rustc_hash::FxHashMap;
 
 use self::claims::Claims;
 use self::concurrency_limit::{ConcurrencyLimit, Lane};
+use self::delegate_selection::DelegatePool;
 pub use self::events::{Action, EngineUpdate, Event, Success};
 use self::ledger_polling::Reading;
 use self::missing_routes::MissingRoutes;
 use self::removed_schedules::RemovedRuns;
-use self::runner_selection::RunnerPool;
 use self::saves::PendingSaves;
 use self::timers::{Timers, WakeKey};
 use crate::any_pod::{self, Member};
@@ -129,7 +129,7 @@ pub struct Core {
     concurrency: ConcurrencyLimit,
     /// Whether a running schedule has `runOn: AnyPod`.
     has_any_pod_schedules: bool,
-    runner_pool: RunnerPool,
+    delegate_pool: DelegatePool,
     /// Schedules with `runOn: AnyPod` that wait for a pod with free capacity.
     waiting_for_pods: Lane,
     missing_routes: MissingRoutes,
@@ -171,7 +171,7 @@ impl Core {
             timers: Timers::default(),
             concurrency: ConcurrencyLimit::default(),
             has_any_pod_schedules: false,
-            runner_pool: RunnerPool::default(),
+            delegate_pool: DelegatePool::default(),
             waiting_for_pods: Lane::default(),
             missing_routes: MissingRoutes::default(),
             claims: Claims::default(),
@@ -185,7 +185,7 @@ impl Core {
             actions: Vec::new(),
         };
         core.load_startups(context);
-        if !core.config.rules.hold(Rule::GateFirst) {
+        if !core.config.rules.enforce(Rule::GateFirst) {
             core.start_schedules(context);
         }
         core.timers.set(
@@ -255,7 +255,7 @@ impl Core {
 
     /// Records whether the last runs in the leader's own app have failed. Then other pods get runs first.
     pub fn set_failing(&mut self, is_failing: bool) {
-        self.runner_pool.is_leader_failing = is_failing;
+        self.delegate_pool.is_leader_failing = is_failing;
     }
 
     /// Returns the next time at which something is due.
@@ -302,8 +302,8 @@ impl Core {
 
     /// Returns the pods for whose attempts schedules wait.
     pub fn awaited_pods(&self) -> impl Iterator<Item = &AwaitedPod> {
-        // A runner that answers discoveries records its result itself, so the operator need not watch its pod.
-        let answering = self.runner_pool.processes();
+        // A delegate that answers discoveries records its result itself, so the operator need not watch its pod.
+        let answering = self.delegate_pool.processes();
         let is_answering = move |run: &&Run| {
             run.attempt()
                 .and_then(|attempt| any_pod::ticket(&attempt.nonce))
@@ -345,7 +345,7 @@ impl Core {
             self.step_schedule(&name, context.now);
         }
         self.step_waiting_commands(context.now);
-        self.step_runners(context.now);
+        self.step_delegates(context.now);
         while let Some(key) = self.timers.take_due(context.now) {
             match key {
                 WakeKey::Schedule(_) => self.step_key(&key, context.now),
@@ -363,8 +363,8 @@ impl Core {
                 | WakeKey::Saves => {}
             }
         }
-        // A deadline may have freed the capacity of a runner.
-        self.step_runners(context.now);
+        // A deadline may have freed the capacity of a delegate.
+        self.step_delegates(context.now);
         self.timers.set(
             WakeKey::ConcurrencyLimit,
             self.concurrency.wake(context.now),
@@ -372,7 +372,8 @@ impl Core {
     }
 
     fn on_files(&mut self, file: Arc<AgentFile>, context: StepContext<'_>) {
-        // Ticks that were due before the edit follow the old files.
+        // If the tick of 03:00 is due when an edit moves the schedule to 04:00, that tick must still run. So handle
+        // it with the old files.
         self.handle_due(context);
         self.file = file;
         self.missing_routes.retain_valid(&self.file);

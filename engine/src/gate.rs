@@ -38,7 +38,7 @@ impl StartupPlan {
     /// Returns whether the gate can open when the tasks in `done` are done. A task with `gate: None` holds no pod back.
     #[must_use]
     pub fn is_open(&self, done: &BTreeSet<String>) -> bool {
-        if !self.rules.hold(Rule::GateWaits) {
+        if !self.rules.enforce(Rule::GateWaits) {
             return true;
         }
         self.tasks
@@ -167,7 +167,8 @@ impl StartupGate {
         self.open_per_pod_runs(&plan);
 
         let calls = self.start_per_pod_tasks(&plan, now);
-        self.open = plan.is_open(&self.done) || (self.open && self.rules.hold(Rule::GateStaysOpen));
+        self.open =
+            plan.is_open(&self.done) || (self.open && self.rules.enforce(Rule::GateStaysOpen));
         self.plan = plan;
         self.is_planned = true;
         calls

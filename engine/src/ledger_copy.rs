@@ -129,7 +129,7 @@ impl LedgerCopy {
     ) -> Arc<[Arc<Record>]> {
         let mut offered = Vec::new();
 
-        if rules.hold(Rule::OfferRecords) {
+        if rules.enforce(Rule::OfferRecords) {
             offered.extend(
                 self.records
                     .values()
@@ -142,7 +142,7 @@ impl LedgerCopy {
             offered.push(Arc::new(Record::last_term(token, copy)));
         }
 
-        if rules.hold(Rule::OfferClaims) {
+        if rules.enforce(Rule::OfferClaims) {
             for claim in self.claims.values().chain(&self.finished) {
                 offered.push(Arc::new(claim.to_record(member)));
             }
@@ -152,7 +152,7 @@ impl LedgerCopy {
         // lets the next leader report the ticks since then as unknown.
         if let Some(led_until) = self.led_until
             && self.records.is_empty()
-            && rules.hold(Rule::ReportGap)
+            && rules.enforce(Rule::ReportGap)
         {
             for schedule in &file.schedules {
                 offered.push(Arc::new(Record {

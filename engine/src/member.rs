@@ -1,5 +1,5 @@
 //! An agent, as other agents know it. The leader must choose a pod for each attempt, and name that pod in the claim. A
-//! runner sends this description of itself with each answer to a discovery.
+//! delegate sends this description of itself with each answer to a discovery.
 
 /// An agent, as far as the choice of a pod depends on it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

@@ -73,7 +73,7 @@ impl ResultWrite {
         Self::for_refused(id, attempt, &Outcome::not_started(now))
     }
 
-    /// Works like [`ResultWrite::for_not_started`], for an attempt that its runner will never start.
+    /// Works like [`ResultWrite::for_not_started`], for an attempt that its delegate will never start.
     #[must_use]
     pub fn for_refused(id: String, attempt: &Attempt, outcome: &Outcome) -> Self {
         let until = saturating_add(outcome.at, NOT_STARTED_RETRY_WINDOW).min(attempt.deadline);

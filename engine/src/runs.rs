@@ -264,7 +264,7 @@ impl Run {
             None => AttemptStage::Started { here: false },
         };
 
-        if self.is_stale_read(&attempt, &stage) && self.rules.hold(Rule::IgnoreStaleReads) {
+        if self.is_stale_read(&attempt, &stage) && self.rules.enforce(Rule::IgnoreStaleReads) {
             return;
         }
 
@@ -434,7 +434,7 @@ impl Run {
             && is_long
             && self.runs_elsewhere()
             && self.heartbeat != Heartbeat::NotSent
-            && self.rules.hold(Rule::SilenceAlarms)
+            && self.rules.enforce(Rule::SilenceAlarms)
         {
             self.heartbeat = if heartbeats.watch(&attempt.nonce, now) {
                 Heartbeat::Missing
@@ -529,7 +529,7 @@ impl Run {
         self.is_past_deadline(now)
             && self.runs_elsewhere()
             && !self.ledger_was_read
-            && self.rules.hold(Rule::ReadBeforeGivingUp)
+            && self.rules.enforce(Rule::ReadBeforeGivingUp)
     }
 
     /// Returns the pod whose attempt this run waits for.
@@ -552,7 +552,8 @@ impl Run {
             return;
         };
 
-        let was_claimed_before = pod.since <= *ended_at || !self.rules.hold(Rule::MatchClaimTime);
+        let was_claimed_before =
+            pod.since <= *ended_at || !self.rules.enforce(Rule::MatchClaimTime);
         if !was_claimed_before {
             return;
         }
@@ -576,7 +577,7 @@ impl Run {
     /// Records the result of the attempt `nonce`. Results of earlier attempts are ignored.
     pub fn finish_attempt(&mut self, nonce: &str, outcome: Outcome) {
         if let Some((attempt, stage)) = &mut self.last
-            && (attempt.nonce == nonce || !self.rules.hold(Rule::MatchNonce))
+            && (attempt.nonce == nonce || !self.rules.enforce(Rule::MatchNonce))
         {
             *stage = AttemptStage::Finished(outcome);
         }

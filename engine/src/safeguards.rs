@@ -42,28 +42,28 @@ cabloy_redlock::rules! {
         /// The request is marked as a query. So an app that has forgotten the run does not start it again.
         RecoverByQuery,
 
-        // Attempts on runners.
-        /// A runner starts only an attempt with a ticket that its process has issued and still remembers (R1).
+        // Attempts on delegates.
+        /// A delegate starts only an attempt with a ticket that its process has issued and still remembers (R1).
         StartNeedsTicket,
-        /// A runner starts an attempt only if it has neither started nor refused it (R1).
+        /// A delegate starts an attempt only if it has neither started nor refused it (R1).
         StartOnce,
-        /// A runner starts an attempt only soon after its claim, and before its deadline (R1).
+        /// A delegate starts an attempt only soon after its claim, and before its deadline (R1).
         StartInTime,
-        /// A runner starts nothing with a ticket from before its app was unhealthy. The operator may report that the
+        /// A delegate starts nothing with a ticket from before its app was unhealthy. The operator may report that the
         /// attempts of that time have ended (R1).
         TicketsEndWithApp,
         /// Only the leader that has claimed an attempt asks for its start (R2).
         ClaimerStarts,
-        /// After that, only the runner records that the attempt was not started (R2).
-        RunnerRefuses,
-        /// A leader asks runners about open attempts, because their start may be lost (R3).
+        /// After that, only the delegate records that the attempt was not started (R2).
+        DelegateRefuses,
+        /// A leader asks delegates about open attempts, because their start may be lost (R3).
         CheckAttempts,
-        /// A runner answers this only for a ticket that it remembers (R3).
+        /// A delegate answers this only for a ticket that it remembers (R3).
         CheckNeedsTicket,
-        /// A runner never starts an attempt that it has refused (R3).
+        /// A delegate never starts an attempt that it has refused (R3).
         RefusalIsFinal,
-        /// While a runner may still start an attempt, only the runner records that it is cancelled (R4).
-        CancelByRunner,
+        /// While a delegate may still start an attempt, only the delegate records that it is cancelled (R4).
+        CancelByDelegate,
 
         // Schedules.
         /// No tick runs before it is due by the masters' time.

@@ -268,7 +268,7 @@ impl ActiveSchedule {
                 unsaved = true;
             }
             if (state.is_finished(&run_key) || is_forgotten)
-                && rules.hold(Rule::FinishedStaysFinished)
+                && rules.enforce(Rule::FinishedStaysFinished)
             {
                 actions.push(Action::DeleteRecord(record.id));
                 continue;
@@ -277,7 +277,7 @@ impl ActiveSchedule {
             open.insert(run_key, Box::new(OpenRun::new(run, claimed)));
         }
         requeue_unclaimed_ticks(&mut state, &open, &schedule, &timetable);
-        if !rules.hold(Rule::LowWater) {
+        if !rules.enforce(Rule::LowWater) {
             state.low_water = state.low_water.max(now);
         }
         let mut active = Self {
@@ -456,12 +456,12 @@ impl ActiveSchedule {
         open: &OpenRun,
     ) -> FinishedRun {
         let last_outcome = open.run.outcome().map(|outcome| outcome.kind);
-        let ran_on_runner = open
+        let ran_on_delegate = open
             .run
             .attempt()
             .is_some_and(|attempt| crate::any_pod::ticket(&attempt.nonce).is_some());
         let may_have_ended = cabloy_crds::termination::may_cause(&summary.reason);
-        let origin = if self.schedule.is_spread() || ran_on_runner || may_have_ended {
+        let origin = if self.schedule.is_spread() || ran_on_delegate || may_have_ended {
             open.run.origin()
         } else {
             None

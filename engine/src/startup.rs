@@ -163,7 +163,7 @@ impl StartupPlan {
     ) -> Result<Self, UnknownRevision> {
         let revision = match environment {
             RuntimeEnvironment::PodWithoutRevision => return Ok(Self::default()),
-            RuntimeEnvironment::Pod(_) if !rules.hold(Rule::OwnRevision) => {
+            RuntimeEnvironment::Pod(_) if !rules.enforce(Rule::OwnRevision) => {
                 file.revisions.values().find(|revision| !revision.outdated)
             }
             RuntimeEnvironment::Pod(hash) => Some(
@@ -209,7 +209,7 @@ impl StartupPlan {
     ) -> impl Iterator<Item = String> + 'a {
         let is_done = |task: &&Task| {
             let revisions = file.operator_state.startups.get(&task.startup.name);
-            self.rules.hold(Rule::TrustMirroredStartups)
+            self.rules.enforce(Rule::TrustMirroredStartups)
                 && revisions.is_some_and(|revisions| revisions.contains(&task.revision))
         };
         self.tasks_with(StartupRun::OncePerRevision)

@@ -41,7 +41,7 @@ pub use self::context::OperatorContext;
 use self::context::{Context, record_applied, workloads_over_removal_limit};
 pub use self::manager::run;
 use self::requeue::Requeue;
-use self::status::Hold;
+use self::status::NotReconciled;
 use crate::former;
 
 /// Interval between two attempts to remove a finalizer from a deleted resource.
@@ -105,12 +105,12 @@ async fn reconcile_steps(
         Err(ReadError::PastLimit(error)) => Err(vec![error]),
         Err(error @ ReadError::Malformed(_)) => {
             tracing::debug!("changes nothing: the resource does not match the schema");
-            let hold = Hold::Malformed;
+            let why = NotReconciled::Malformed;
             let message = error.to_string();
             return status_writer::not_reconciled(
                 resource,
                 identity,
-                hold,
+                why,
                 "Malformed",
                 &message,
                 context,
@@ -127,15 +127,13 @@ async fn reconcile_steps(
             context.waiting_deploys.follow(client, identity, workload);
         }
         tracing::debug!("changes nothing: annotation {PAUSED} pauses the resource");
-        let hold = Hold::Paused;
+        let why = NotReconciled::Paused;
         let message = format!(
             "nothing is changed while annotation {PAUSED} is \"true\": remove it to continue"
         );
-        return status_writer::not_reconciled(
-            resource, identity, hold, "Paused", &message, context,
-        )
-        .await
-        .map(Requeue::into_action);
+        return status_writer::not_reconciled(resource, identity, why, "Paused", &message, context)
+            .await
+            .map(Requeue::into_action);
     }
 
     let requeue = Box::pin(run_steps(resource, spec, identity, context)).await?;
@@ -168,7 +166,8 @@ async fn run_steps(
     )
     .await?;
     for (workload, live) in &observed.workloads {
-        // The refusal may be written a moment later.
+        // Kubernetes writes the policy's refusal into a Deployment only after it has observed the edit. So follow a
+        // Deployment that it has not observed yet, too.
         let may_wait = |live: &LiveWorkload| live.awaits_injection() || !live.is_observed();
         if live.as_ref().is_some_and(may_wait) {
             context.waiting_deploys.follow(client, identity, workload);
@@ -176,7 +175,7 @@ async fn run_steps(
     }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
-    // The status keeps the token even if the agents' file is deleted.
+    // If somebody deletes the agents' file, the new one gets the token of the status. So scripts keep their access.
     let known_token = before
         .as_ref()
         .and_then(|status| status.agent_token.clone());
@@ -233,7 +232,8 @@ async fn run_steps(
     let stopped = apply::ungated::stop(client, &validated, &observed, &applied).await;
 
     // 5. status
-    // A retry would not repeat the notices, so they come before the error.
+    // Step 4 may have written a workload, and failed at the next one. A retry finds the first one unchanged, and has
+    // no notice for it. So publish the notices before the error is returned.
     status_writer::publish_notices(identity, &applied, context).await;
     status_writer::publish_job_events(identity, &observed, context).await;
     metrics.record_writes("objects", stopped?);

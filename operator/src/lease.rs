@@ -64,7 +64,7 @@ impl LeaseLock {
             "waits for the Lease"
         );
         loop {
-            match self.hold().await {
+            match self.acquire_or_renew().await {
                 Ok(true) => break tracing::info!(lease = self.name, "holds the Lease"),
                 Ok(false) => {}
                 Err(error) => {
@@ -82,7 +82,7 @@ impl LeaseLock {
         while renewed.elapsed() < RENEW_TIMEOUT {
             sleep(RETRY_INTERVAL).await;
             let started = Instant::now();
-            match timeout_at(renewed + RENEW_TIMEOUT, self.hold()).await {
+            match timeout_at(renewed + RENEW_TIMEOUT, self.acquire_or_renew()).await {
                 Ok(Ok(true)) => renewed = started,
                 Ok(Ok(false)) => {
                     tracing::warn!(lease = self.name, "another replica has taken the Lease");
@@ -135,7 +135,7 @@ impl LeaseLock {
     }
 
     /// Acquires or renews the Lease once. Returns whether this process holds it.
-    async fn hold(&mut self) -> Result<bool, kube::Error> {
+    async fn acquire_or_renew(&mut self) -> Result<bool, kube::Error> {
         let current = self.api.get_opt(&self.name).await?;
         let spec = current
             .as_ref()
@@ -292,13 +292,16 @@ mod tests {
         let candidate = || LeaseLock::new(client.clone(), "system", "operator");
         let mut one = candidate();
         let mut other = candidate();
-        assert!(one.hold().await.unwrap());
-        assert!(!other.hold().await.unwrap());
-        assert!(one.hold().await.unwrap(), "a renewal");
-        assert!(!other.hold().await.unwrap(), "a renewal is a change");
+        assert!(one.acquire_or_renew().await.unwrap());
+        assert!(!other.acquire_or_renew().await.unwrap());
+        assert!(one.acquire_or_renew().await.unwrap(), "a renewal");
+        assert!(
+            !other.acquire_or_renew().await.unwrap(),
+            "a renewal is a change"
+        );
         one.release().await;
-        assert!(other.hold().await.unwrap());
-        assert!(!candidate().hold().await.unwrap());
+        assert!(other.acquire_or_renew().await.unwrap());
+        assert!(!candidate().acquire_or_renew().await.unwrap());
     }
 
     #[tokio::test]
@@ -306,12 +309,12 @@ mod tests {
         let client = api_server();
         let candidate = || LeaseLock::new(client.clone(), "system", "operator");
         let mut holder = candidate();
-        assert!(holder.hold().await.unwrap());
+        assert!(holder.acquire_or_renew().await.unwrap());
         let before = holder.seen.clone();
-        assert!(holder.hold().await.unwrap());
+        assert!(holder.acquire_or_renew().await.unwrap());
         holder.seen = before;
         holder.release().await;
-        assert!(candidate().hold().await.unwrap());
+        assert!(candidate().acquire_or_renew().await.unwrap());
     }
 
     #[test]

@@ -53,8 +53,8 @@ pub fn test_edit(
     let wanted = with_adopted_clients(&wanted, observed).into_owned();
     let edit = Edit::new(wanted, file, observed);
     match edit.preflight(requests) {
-        Preflight::Pending(held) | Preflight::Undecided(held) => edit.hold(held, None),
-        Preflight::Failed(held, failure) => edit.hold(held, Some(failure)),
+        Preflight::Pending(deferred) | Preflight::Undecided(deferred) => edit.defer(deferred, None),
+        Preflight::Failed(deferred, failure) => edit.defer(deferred, Some(failure)),
         Preflight::Skipped => edit.apply_untested(),
         Preflight::Passed => edit.apply(Vec::new()),
         Preflight::Unverified(connections) => edit.apply(connections),
@@ -84,11 +84,11 @@ fn apply_settings(wanted: ValidatedCluster, mut edit: RedisEdit) -> ValidatedClu
 /// Outcome of the test that precedes an edit of Redis.
 enum Preflight {
     /// Agents are about to report their first results.
-    Pending(HeldEdit),
+    Pending(DeferredEdit),
     /// A changed connection fails, or it has failed and its new result is missing.
-    Failed(HeldEdit, TestFailure),
+    Failed(DeferredEdit, TestFailure),
     /// Keys would stay behind, and their role does not say whether they may.
-    Undecided(HeldEdit),
+    Undecided(DeferredEdit),
     /// An annotation skips the test of these settings.
     Skipped,
     /// Agents have verified each changed connection.
@@ -98,7 +98,7 @@ enum Preflight {
 }
 
 /// Edit that the workloads do not get yet.
-struct HeldEdit {
+struct DeferredEdit {
     /// The resource, with the Redis settings from before the edit.
     applied: Box<ValidatedCluster>,
     /// Connections that agents must test.
@@ -180,7 +180,7 @@ impl<'a> Edit<'a> {
             return Preflight::Skipped;
         }
 
-        // `None` if the rest of the resource needs the new settings, such as a new role. Then the edit cannot be held,
+        // `None` if the rest of the resource needs the new settings, such as a new role. Then the edit cannot be deferred,
         // and only the gate of the new pods protects the app.
         let before_edit = self.with_applied_settings(annotations);
         let changed = self.changed_connections(before_edit.as_ref());
@@ -188,21 +188,21 @@ impl<'a> Edit<'a> {
         if let Some(before_edit) = before_edit {
             let applied = Box::new(before_edit);
             if let Some(failure) = self.failure(&changed) {
-                return Preflight::Failed(HeldEdit { applied, changed }, failure);
+                return Preflight::Failed(DeferredEdit { applied, changed }, failure);
             }
             // Other edits keep their servers, even while pods from before the last one run.
             let is_edited = applied.connections() != self.wanted.connections();
             if is_edited && !self.test.undecided.is_empty() {
-                return Preflight::Undecided(HeldEdit { applied, changed });
+                return Preflight::Undecided(DeferredEdit { applied, changed });
             }
             let searched = self.searches.iter().map(|entry| entry.connection.clone());
             if is_edited && self.awaits_first_results(&searched.collect::<Vec<_>>()) {
-                return Preflight::Pending(HeldEdit { applied, changed });
+                return Preflight::Pending(DeferredEdit { applied, changed });
             }
             let awaits_old_servers = self.borrowed.may_recover
                 || self.awaits_first_results(&self.borrowed.connections());
             if self.awaits_first_results(&changed) || (awaits_old_servers && !changed.is_empty()) {
-                return Preflight::Pending(HeldEdit { applied, changed });
+                return Preflight::Pending(DeferredEdit { applied, changed });
             }
         }
 
@@ -258,8 +258,8 @@ impl<'a> Edit<'a> {
     }
 
     /// Keeps the applied settings, and lists the changed connections for agents to test.
-    fn hold(self, held: HeldEdit, failure: Option<TestFailure>) -> ValidatedCluster {
-        let HeldEdit { applied, changed } = held;
+    fn defer(self, deferred: DeferredEdit, failure: Option<TestFailure>) -> ValidatedCluster {
+        let DeferredEdit { applied, changed } = deferred;
         let mut unverified = self.unverified;
         for mut entry in unverified_entries(changed, Blocks::Edit, &self.wanted) {
             // After the edit has applied, the movers ask instead, and a person can confirm.

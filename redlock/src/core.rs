@@ -609,7 +609,7 @@ impl Core {
         // A reply that was overtaken is out of date, so it does not update the node. It still counts for its own
         // command if it is from the current incarnation (PROTOCOL 9).
         if id < node.newest_call {
-            return same_incarnation || !self.rules.hold(Rule::IgnoreOldIncarnations);
+            return same_incarnation || !self.rules.enforce(Rule::IgnoreOldIncarnations);
         }
         node.newest_call = id;
         // An amnesiac node does not vote, so its promise cannot outvote a leader.
@@ -681,7 +681,7 @@ impl Core {
         } else {
             Some(self.now)
         };
-        if known.is_some() && self.rules.hold(Rule::IgnoreOldIncarnations) {
+        if known.is_some() && self.rules.enforce(Rule::IgnoreOldIncarnations) {
             self.discard_incarnation(id);
         }
     }

@@ -110,7 +110,7 @@ impl ModelNode {
             .seeded
             .as_ref()
             .is_some_and(|incarnation| incarnation.run == self.run())
-            || !self.rules.hold(Rule::AmnesiacsAreSilent)
+            || !self.rules.enforce(Rule::AmnesiacsAreSilent)
     }
 
     /// Returns the incarnation that replies name.
@@ -149,7 +149,7 @@ impl ModelNode {
     /// Limits the rest of the lock's time to its `ttl`. It can be longer if the node's clock was ahead when the lock
     /// was taken, and was corrected later. The owner relies on no more than the `ttl`.
     fn limit_lock(&mut self, now: Instant) {
-        if !self.rules.hold(Rule::LockEndsAtTtl) {
+        if !self.rules.enforce(Rule::LockEndsAtTtl) {
             return;
         }
         if let Some(Lock {
@@ -285,10 +285,10 @@ impl ModelNode {
                 })
             }
             Request::Read { token } => (self.state.promised == *token
-                || !self.rules.hold(Rule::FencedRead))
+                || !self.rules.enforce(Rule::FencedRead))
             .then(|| Body::Records(self.state.records.values().cloned().collect())),
             Request::Put { token, entries } => {
-                (self.state.promised == *token || !self.rules.hold(Rule::FencedPut)).then(|| {
+                (self.state.promised == *token || !self.rules.enforce(Rule::FencedPut)).then(|| {
                     self.state.led = true;
                     Body::Verdicts(
                         entries
@@ -301,7 +301,7 @@ impl ModelNode {
             // M4: the ledger is closed, so the agent must record the result in the next set.
             Request::Finish { .. }
                 if self.state.records.contains_key(NEXT)
-                    && self.rules.hold(Rule::RefuseResults) =>
+                    && self.rules.enforce(Rule::RefuseResults) =>
             {
                 Some(Body::Closed)
             }
@@ -366,11 +366,11 @@ impl ModelNode {
         let may_take_lock = owner.is_some_and(|value| {
             let former = former.is_some_and(|former| former.to_string() == value);
             let same_process = value.starts_with(&format!("{agent}:"));
-            let same_pod = !self.rules.hold(Rule::OnlySeenPredecessor)
+            let same_pod = !self.rules.enforce(Rule::OnlySeenPredecessor)
                 && value.starts_with(&agent.pod_prefix());
             same_process || former || same_pod
         });
-        let stale = if self.rules.hold(Rule::StrictPromise) {
+        let stale = if self.rules.enforce(Rule::StrictPromise) {
             token <= self.state.promised
         } else {
             token < self.state.promised
@@ -381,10 +381,10 @@ impl ModelNode {
 
     /// Returns whether the node accepts a seed (PROTOCOL 7d).
     fn may_seed(&self, incarnation: &Incarnation) -> bool {
-        let is_repeated = !self.rules.hold(Rule::SeedAmnesiacOnly)
+        let is_repeated = !self.rules.enforce(Rule::SeedAmnesiacOnly)
             && self.state.seeded.as_ref() == Some(incarnation);
         let is_marked_amnesiac = !self.intact()
-            && (self.is_prepared(incarnation) || !self.rules.hold(Rule::SeedOneIncarnation));
+            && (self.is_prepared(incarnation) || !self.rules.enforce(Rule::SeedOneIncarnation));
         is_marked_amnesiac || is_repeated
     }
 
@@ -394,15 +394,15 @@ impl ModelNode {
         if let Some(known) = self.state.records.get(&record.id) {
             if *claim
                 && known.done_by_other(&record.nonce).is_some()
-                && self.rules.hold(Rule::ClaimRefusal)
+                && self.rules.enforce(Rule::ClaimRefusal)
             {
                 return PutVerdict::Done(known.clone());
             }
             let is_older = is_before((token, record.seq), (known.token, known.seq), self.rules);
-            if is_older && self.rules.hold(Rule::PutOrder) {
+            if is_older && self.rules.enforce(Rule::PutOrder) {
                 return PutVerdict::Superseded;
             }
-            if self.rules.hold(Rule::StickyResults) {
+            if self.rules.enforce(Rule::StickyResults) {
                 // Stored results take precedence over those in the request.
                 let requested = std::mem::replace(&mut record.results, known.results.clone());
                 for result in requested {

@@ -142,7 +142,7 @@ impl NodeSets {
     }
 
     fn holds(&self, rule: Rule) -> bool {
-        self.config.rules.hold(rule)
+        self.config.rules.enforce(rule)
     }
 
     fn cores(&self) -> impl Iterator<Item = (Epoch, &Core)> {

@@ -167,7 +167,7 @@ pub type Records = BTreeMap<String, Arc<Record>>;
 pub fn merge_into(all: &mut Records, records: impl IntoIterator<Item = Record>, rules: Rules) {
     for record in records {
         match all.get_mut(&record.id) {
-            Some(known) if !rules.hold(Rule::UnionOfResults) => {
+            Some(known) if !rules.enforce(Rule::UnionOfResults) => {
                 if (record.token, record.seq) > (known.token, known.seq) {
                     *known = Arc::new(record);
                 }
@@ -180,7 +180,7 @@ pub fn merge_into(all: &mut Records, records: impl IntoIterator<Item = Record>, 
 
 /// Returns whether the write `one` is older than `other`. Both are `(token, seq)`.
 pub(crate) fn is_before(one: (u64, u64), other: (u64, u64), rules: Rules) -> bool {
-    if rules.hold(Rule::BallotOrder) {
+    if rules.enforce(Rule::BallotOrder) {
         return one < other;
     }
     // Without the rule, the simulator imitates a bug: it compares the numbers as text, so that 10 is before 9.
@@ -190,7 +190,7 @@ pub(crate) fn is_before(one: (u64, u64), other: (u64, u64), rules: Rules) -> boo
 
 /// Works like [`Record::merge`], unless a simulator has removed [`Rule::BallotOrder`].
 fn merge(mut one: Record, mut other: Record, rules: Rules) -> Record {
-    if rules.hold(Rule::BallotOrder) {
+    if rules.enforce(Rule::BallotOrder) {
         return one.merge(other);
     }
     if is_before((one.token, one.seq), (other.token, other.seq), rules) {

@@ -44,7 +44,7 @@ macro_rules! rules {
 
             /// Returns whether this rule holds.
             #[must_use]
-            pub fn hold(self, rule: Rule) -> bool {
+            pub fn enforce(self, rule: Rule) -> bool {
                 #[cfg(feature = "controls")]
                 {
                     self.without & 1 << (rule as u64) == 0

@@ -1,7 +1,7 @@
 //! A master in memory, so that schedules run on a laptop without Redis.
 //!
 //! All agents that share it run in one process. It votes with the model of a master from `cabloy_redlock`, and also
-//! holds what agents otherwise exchange through Redis: heartbeats, the history, and messages to runners.
+//! holds what agents otherwise exchange through Redis: heartbeats, the history, and messages to delegates.
 
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
@@ -45,8 +45,8 @@ pub struct MemoryMaster {
     pub(crate) heartbeats: Arc<Mutex<BTreeMap<String, tokio::time::Instant>>>,
     /// History of runs.
     pub(crate) history: MemoryLists,
-    /// Messages between the leader and runners.
-    pub(crate) runners: broadcast::Sender<Packet>,
+    /// Messages between the leader and delegates.
+    pub(crate) delegates: broadcast::Sender<Packet>,
 }
 
 impl Default for MemoryMaster {
@@ -56,7 +56,7 @@ impl Default for MemoryMaster {
             messages: broadcast::Sender::new(MAX_WAITING_MESSAGES),
             heartbeats: Arc::default(),
             history: MemoryLists::default(),
-            runners: broadcast::Sender::new(MAX_WAITING_PACKETS),
+            delegates: broadcast::Sender::new(MAX_WAITING_PACKETS),
         }
     }
 }

@@ -65,13 +65,13 @@ const TOO_LARGE_PAUSE: Duration = Duration::from_mins(1);
 
 /// What the guard shows in `/status`. Each part is `None` while it is unknown.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GuardFindings {
+pub(crate) struct GuardOutput {
     pub status: Option<GuardStatus>,
     /// With the start of the poll that has read them.
     schedules: Option<(Instant, Arc<[ScheduleStatus]>)>,
 }
 
-impl GuardFindings {
+impl GuardOutput {
     /// Returns the native schedules as they are reported at `now`.
     pub(crate) fn schedules(&self, now: Timestamp) -> Option<Vec<ScheduleStatus>> {
         let (read_at, schedules) = self.schedules.as_ref()?;
@@ -116,14 +116,14 @@ impl Duty for Guard {
     const TASK: OptionalTask = OptionalTask::Guard;
     const INTERVAL: Duration = Duration::from_secs(1);
     const NEEDS_READY_POD: bool = false;
-    type Findings = GuardFindings;
+    type Output = GuardOutput;
     type TermState = Option<GuardSession>;
 
     async fn round(
         &mut self,
         session: &mut Self::TermState,
         round: Round<'_>,
-    ) -> Report<GuardFindings> {
+    ) -> Report<GuardOutput> {
         let Some(config) = &round.loaded.file.guard else {
             *session = None;
             return Next::AfterEdit.into();
@@ -166,7 +166,7 @@ impl Guard {
         config: &GuardConfig,
         slot: &mut Option<GuardSession>,
         round: Round<'_>,
-    ) -> Result<Report<GuardFindings>, ScheduleError> {
+    ) -> Result<Report<GuardOutput>, ScheduleError> {
         let mut client = RoleClient::open(&self.connections, round.loaded, &config.role).await?;
         let polled = self.poll(&mut client, config, slot, round).await;
         polled.map_err(|error| error.with_server(&client))
@@ -179,7 +179,7 @@ impl Guard {
         config: &GuardConfig,
         slot: &mut Option<GuardSession>,
         round: Round<'_>,
-    ) -> Result<Report<GuardFindings>, QueueError> {
+    ) -> Result<Report<GuardOutput>, QueueError> {
         let file = &round.loaded.file;
         let connection = &mut client.connection;
         let keys = Keys::new(config, file.app.framework);
@@ -255,7 +255,7 @@ impl Guard {
         Ok(Report {
             next: next_poll(&status),
             problems: results.problems,
-            findings: GuardFindings {
+            output: GuardOutput {
                 status: Some(status),
                 schedules: Some((read_at, results.schedules.into())),
             },
@@ -350,7 +350,7 @@ fn next_poll(status: &GuardStatus) -> Next {
     Next::NotBefore((INTERVAL_PER_SCHEDULE * schedules).min(MAX_POLL_INTERVAL))
 }
 
-fn guarded_by_partner(partner: &str) -> Report<GuardFindings> {
+fn guarded_by_partner(partner: &str) -> Report<GuardOutput> {
     Report {
         problems: vec![Problem {
             reason: ProblemKind::NotWatched,
@@ -364,7 +364,7 @@ fn guarded_by_partner(partner: &str) -> Report<GuardFindings> {
     }
 }
 
-fn not_guarded(error: &ScheduleError) -> Report<GuardFindings> {
+fn not_guarded(error: &ScheduleError) -> Report<GuardOutput> {
     let next = match error {
         ScheduleError::TooLarge(_) => Next::NotBefore(TOO_LARGE_PAUSE),
         _ => Next::AfterInterval,

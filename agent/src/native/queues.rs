@@ -26,7 +26,7 @@ pub(crate) use self::endpoint::{QueueCache, report};
 pub(crate) use self::job_query::JobQuery;
 pub(super) use self::store::list_key;
 pub(super) use self::tenants::TenantReader;
-pub(crate) use self::watch::{QueueFindings, QueueWatch};
+pub(crate) use self::watch::{QueueOutput, QueueWatch};
 use super::role_client::RoleError;
 
 /// Reason why there are no counts.

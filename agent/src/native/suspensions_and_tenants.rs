@@ -97,7 +97,7 @@ async fn follow_files(
 }
 
 fn apply_file(pod: &Pod, file: &AgentFile, desired: &DesiredStateSender) {
-    let watches = file.guard.is_some();
+    let watches = file.preload_reports();
     pod.processes.send_if_modified(|processes| {
         let has_changed = processes.are_watched != watches;
         processes.are_watched = watches;

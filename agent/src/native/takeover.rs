@@ -59,7 +59,7 @@ impl Remover {
 impl Duty for Remover {
     const TASK: OptionalTask = OptionalTask::Takeover;
     const INTERVAL: Duration = Duration::from_secs(1);
-    type Findings = ();
+    type Output = ();
     type TermState = Option<NativeSchedules>;
 
     async fn round(&mut self, known: &mut Self::TermState, round: Round<'_>) -> Report {

@@ -27,7 +27,7 @@ pub(crate) trait Duty: Send + 'static {
     type TermState: Default + Send;
 
     /// What a round finds beside problems.
-    type Findings: Clone + Default + Send;
+    type Output: Clone + Default + Send;
 
     /// Does the work once. The end of the term drops it, which may leave a command in flight. That is as safe as a
     /// command just before the end of the lease.
@@ -35,7 +35,7 @@ pub(crate) trait Duty: Send + 'static {
         &mut self,
         state: &mut Self::TermState,
         round: Round<'_>,
-    ) -> impl Future<Output = Report<Self::Findings>> + Send;
+    ) -> impl Future<Output = Report<Self::Output>> + Send;
 
     /// Delays the next round beyond its pause, while there is nothing to do. A change of the files drops it.
     fn wait_for_work(_state: &mut Self::TermState) -> impl Future<Output = ()> + Send {
@@ -66,13 +66,13 @@ pub(crate) enum Next {
 
 /// Result of a round. `/status` and the metrics show it until the next one, or until the term ends.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Report<Findings = ()> {
+pub(crate) struct Report<Output = ()> {
     pub next: Next,
     pub problems: Vec<Problem>,
-    pub findings: Findings,
+    pub output: Output,
 }
 
-impl<Findings: Default> From<Next> for Report<Findings> {
+impl<Output: Default> From<Next> for Report<Output> {
     fn from(next: Next) -> Self {
         Self {
             next,
@@ -83,14 +83,14 @@ impl<Findings: Default> From<Next> for Report<Findings> {
 
 /// Last report of one duty. It is empty while this agent does not lead.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastReport<Findings>(Arc<Mutex<Report<Findings>>>);
+pub(crate) struct LastReport<Output>(Arc<Mutex<Report<Output>>>);
 
-impl<Findings: Clone> LastReport<Findings> {
-    pub(crate) fn get(&self) -> Report<Findings> {
+impl<Output: Clone> LastReport<Output> {
+    pub(crate) fn get(&self) -> Report<Output> {
         self.0.lock().clone()
     }
 
-    fn set(&self, report: Report<Findings>) {
+    fn set(&self, report: Report<Output>) {
         *self.0.lock() = report;
     }
 }
@@ -101,7 +101,7 @@ impl LeadershipView {
         mut self,
         mut duty: D,
         interval: Duration,
-        last_report: LastReport<D::Findings>,
+        last_report: LastReport<D::Output>,
     ) -> Option<()> {
         let elector = self.elector.wait_for(Option::is_some).await.ok()?.clone()?;
         let may_start = |is_open: &bool| *is_open || !D::NEEDS_READY_POD;
@@ -129,7 +129,7 @@ impl LeadershipView {
         &mut self,
         duty: &mut D,
         interval: Duration,
-        last_report: &LastReport<D::Findings>,
+        last_report: &LastReport<D::Output>,
         elector: &Elector,
         term: &Term,
     ) -> Option<()> {

@@ -36,8 +36,7 @@ impl Pod {
         if !*self.gate.borrow() {
             return Err(NotReady::GateClosed);
         }
-        // The app's processes report their startups only while the guard of native schedules is on.
-        let Some(loaded) = self.loaded().filter(|loaded| loaded.file.guard.is_some()) else {
+        let Some(loaded) = self.loaded().filter(|loaded| loaded.file.preload_reports()) else {
             return Ok(());
         };
         let are_ready = self.processes.borrow().are_ready();

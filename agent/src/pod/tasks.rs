@@ -89,7 +89,7 @@ impl Tasks {
     }
 
     /// Starts a task that works in rounds while this agent leads.
-    pub(crate) fn spawn_duty<D: Duty>(&mut self, duty: D, last_report: &LastReport<D::Findings>) {
+    pub(crate) fn spawn_duty<D: Duty>(&mut self, duty: D, last_report: &LastReport<D::Output>) {
         let name = D::TASK.name();
         let interval = self.duty_intervals.remove(name).unwrap_or(D::INTERVAL);
         self.spawn(

@@ -25,7 +25,7 @@ impl Overview {
         self.add_election(&mut scrape);
         self.add_schedules(&mut scrape);
         add_queues(&mut scrape, &self.native.queue_counts().unwrap_or_default());
-        add_servers(&mut scrape, &self.roles.redis_load.get().findings);
+        add_servers(&mut scrape, &self.roles.redis_load.get().output);
 
         let help = "Problems that the agent finds beside its schedules, by reason";
         let problem_count = scrape.add_family("problems", help, ["reason"]);
@@ -47,7 +47,7 @@ impl Overview {
 
         let help = "Whether the last message to a receiver was not delivered";
         let failing = scrape.add_family("receiver_failing", help, ["receiver"]);
-        for receiver in &self.notifications.get().findings {
+        for receiver in &self.notifications.get().output {
             failing([&receiver.name], receiver.error.is_some().into());
         }
 
@@ -122,11 +122,14 @@ impl Overview {
         }
 
         let help = "Ready pods that the leader can give runs to";
-        let runners = scrape.add_family("runners", help, ["workload"]);
+        let delegates = scrape.add_family("runners", help, ["workload"]);
         let term = self.runs.term();
         let now = self.pod.time();
-        for (workload, pods) in term.iter().flat_map(|term| term.engine.lock().runners(now)) {
-            runners([&workload], pods as u64);
+        for (workload, pods) in term
+            .iter()
+            .flat_map(|term| term.engine.lock().delegates(now))
+        {
+            delegates([&workload], pods as u64);
         }
     }
 }

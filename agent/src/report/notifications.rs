@@ -70,14 +70,14 @@ impl Duty for Notifier {
     const INTERVAL: Duration = Duration::from_secs(5);
     /// If a failed startup task keeps all pods unready, one of these must send the alert.
     const NEEDS_READY_POD: bool = false;
-    type Findings = Vec<ReceiverStatus>;
+    type Output = Vec<ReceiverStatus>;
     type TermState = (Option<Problems>, StartupCache);
 
     async fn round(
         &mut self,
         state: &mut Self::TermState,
         round: Round<'_>,
-    ) -> Report<Self::Findings> {
+    ) -> Report<Self::Output> {
         let file = &round.loaded.file;
         let term = round.term;
         let ledger = &round.elector.ledger();
@@ -153,7 +153,7 @@ impl Duty for Notifier {
         let receivers: Vec<_> = deliveries.values().map(Delivery::status).collect();
         Report {
             problems: deliveries.values().filter_map(Delivery::problem).collect(),
-            findings: receivers,
+            output: receivers,
             ..Report::default()
         }
     }

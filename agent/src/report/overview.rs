@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use cabloy_crds::agent_status::{Problem, ReceiverStatus, ScheduleStatus};
 use cabloy_crds::remedy::Place;
-use cabloy_crds::schedule_state::{Evaluation, evaluate_report};
+use cabloy_crds::schedule_state::{ScheduleHealth, evaluate_report};
 use cabloy_crds::termination::explain_run;
 use cabloy_engine::startup::RuntimeEnvironment;
 
@@ -63,7 +63,7 @@ impl Overview {
     }
 
     /// Evaluates the schedules of the resource and the native ones. Only the leader has them.
-    pub(super) fn evaluated_schedules(&self) -> Vec<(ScheduleStatus, Evaluation)> {
+    pub(super) fn evaluated_schedules(&self) -> Vec<(ScheduleStatus, ScheduleHealth)> {
         let Some(term) = self.runs.term() else {
             return Vec::new();
         };
@@ -72,7 +72,7 @@ impl Overview {
             .native
             .guard
             .get()
-            .findings
+            .output
             .schedules(now)
             .unwrap_or_default();
         let loaded = self.pod.loaded();

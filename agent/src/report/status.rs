@@ -33,8 +33,8 @@ impl Overview {
             .pod
             .elector()
             .map(|elector| self.election_status(&elector));
-        let guard = self.native.guard.get().findings;
-        let queues = self.native.queues.get().findings;
+        let guard = self.native.guard.get().output;
+        let queues = self.native.queues.get().output;
         let (schedules, schedule_problems) = self.schedules();
 
         let mut awaits = BTreeSet::new();
@@ -91,7 +91,7 @@ impl Overview {
                 keys: self.runs.signing.borrow().keys(),
             },
             problems,
-            receivers: self.notifications.get().findings,
+            receivers: self.notifications.get().output,
             election,
             schedules,
             native_schedules: guard.schedules(self.pod.time()),
@@ -105,7 +105,7 @@ impl Overview {
             stalling_jobs: queues.stalling_jobs(),
             counted_queues: queues.counts.map(|counts| counts.len()),
             job_receipts: queues.job_receipts,
-            redis_servers: self.roles.redis_load.get().findings,
+            redis_servers: self.roles.redis_load.get().output,
             guard: guard.status,
             connection_tests: self.roles.connection_tests.borrow().clone(),
             moves: moves

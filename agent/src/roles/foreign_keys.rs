@@ -4,7 +4,7 @@
 //! keys count as ours only beside one of our markers. A replica, a backup and a former server of the app have one.
 //!
 //! New pods write keys and markers to the new server too, and later nothing tells those from earlier ones. So the first
-//! agent that examines a prefix stores its [`Finding`] there, and all later checks use that.
+//! agent that examines a prefix stores its [`PriorKeys`] there, and all later checks use that.
 
 use std::time::Duration;
 
@@ -31,12 +31,12 @@ const PREVIEW_RETENTION: Duration = Duration::from_mins(30);
 
 /// What a prefix had before the app arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Finding {
+enum PriorKeys {
     /// No key.
     Empty,
     /// Keys with our marker or a partner's, or keys that a person has confirmed.
     Own,
-    /// Other keys, such as `key`. `id` is random, so only a replica or a backup has the same finding.
+    /// Other keys, such as `key`. `id` is random, so only a replica or a backup has the same id.
     Foreign { key: String, id: String },
 }
 
@@ -113,20 +113,22 @@ impl<'a> Arrival<'a> {
         arrivals
     }
 
-    /// Stores a finding for each prefix that has none. Returns a key for which the new server has no proof.
+    /// Stores the [`PriorKeys`] of each prefix that lacks them. Returns a key for which the new server has no proof.
     pub(super) async fn record(&self, to: &OpenServer) -> Result<Option<String>, Error> {
         let mut foreign = None;
         for prefix in &self.prefixes {
-            let finding = match self.stored(to, prefix).await? {
+            let prior_keys = match self.stored(to, prefix).await? {
                 Some(stored) => Some(stored),
                 None => match self.examine(to, prefix).await? {
                     Some(found) => self.store_first(to, prefix, &found).await?.or(Some(found)),
                     None => None,
                 },
             };
-            match finding {
-                Some(Finding::Foreign { key, .. }) => _ = foreign.get_or_insert(key),
-                Some(Finding::Empty | Finding::Own) => self.retain(to, prefix, RETENTION).await?,
+            match prior_keys {
+                Some(PriorKeys::Foreign { key, .. }) => _ = foreign.get_or_insert(key),
+                Some(PriorKeys::Empty | PriorKeys::Own) => {
+                    self.retain(to, prefix, RETENTION).await?
+                }
                 None => {}
             }
         }
@@ -138,17 +140,17 @@ impl<'a> Arrival<'a> {
         let mut new = Vec::new();
         for prefix in &self.prefixes {
             match self.stored(to, prefix).await? {
-                Some(Finding::Foreign { key, .. }) => return Ok(Some(key)),
-                Some(Finding::Empty | Finding::Own) => {}
+                Some(PriorKeys::Foreign { key, .. }) => return Ok(Some(key)),
+                Some(PriorKeys::Empty | PriorKeys::Own) => {}
                 None => match self.examine(to, prefix).await? {
-                    Some(Finding::Foreign { key, .. }) => return Ok(Some(key)),
+                    Some(PriorKeys::Foreign { key, .. }) => return Ok(Some(key)),
                     Some(found) => new.push((prefix, found)),
                     None => {}
                 },
             }
         }
         for (prefix, found) in new {
-            if self.store_first(to, prefix, &found).await? == Some(Finding::Empty) {
+            if self.store_first(to, prefix, &found).await? == Some(PriorKeys::Empty) {
                 self.retain(to, prefix, PREVIEW_RETENTION).await?;
             }
         }
@@ -186,9 +188,9 @@ impl<'a> Arrival<'a> {
                 return Ok(true);
             }
             // The app may have come to the old server in spite of its keys, because the one before was dead.
-            let finding = self.stored(to, prefix).await?;
-            if matches!(finding, Some(Finding::Foreign { .. }))
-                && finding == self.stored(from, prefix).await?
+            let prior_keys = self.stored(to, prefix).await?;
+            if matches!(prior_keys, Some(PriorKeys::Foreign { .. }))
+                && prior_keys == self.stored(from, prefix).await?
             {
                 return Ok(true);
             }
@@ -207,8 +209,8 @@ impl<'a> Arrival<'a> {
     /// Takes the keys on the new server as ours from now on.
     pub(super) async fn accept(&self, to: &OpenServer) -> Result<(), Error> {
         for prefix in &self.prefixes {
-            if let Some(Finding::Foreign { .. }) = self.stored(to, prefix).await?
-                && let Some(write) = self.write(prefix, &Finding::Own)
+            if let Some(PriorKeys::Foreign { .. }) = self.stored(to, prefix).await?
+                && let Some(write) = self.write(prefix, &PriorKeys::Own)
             {
                 to.query::<()>(&write).await?;
             }
@@ -220,19 +222,19 @@ impl<'a> Arrival<'a> {
     /// foreign.
     pub(super) async fn allow_return(&self, from: &OpenServer) {
         for prefix in &self.prefixes {
-            let stored = self.store_first(from, prefix, &Finding::Own).await;
+            let stored = self.store_first(from, prefix, &PriorKeys::Own).await;
             stored.or_log("mark the keys on the old server as ours");
         }
     }
 
     /// Returns `None` if the file has no identity, or if the user may not search the keys. No mover can
     /// overwrite a key without that permission.
-    async fn examine(&self, to: &OpenServer, prefix: &str) -> Result<Option<Finding>, Error> {
+    async fn examine(&self, to: &OpenServer, prefix: &str) -> Result<Option<PriorKeys>, Error> {
         if self.file.installation.is_none() {
             return Ok(None);
         }
         if self.has_marker(to).await? {
-            return Ok(Some(Finding::Own));
+            return Ok(Some(PriorKeys::Own));
         }
         let pattern = escape(prefix) + "*";
         let mut scan = Scan::default();
@@ -244,13 +246,13 @@ impl<'a> Arrival<'a> {
             let is_foreign =
                 |key: &&Vec<u8>| !is_agents(key) && !has_prefix(key, self.other_prefixes);
             if let Some(key) = keys.iter().find(is_foreign) {
-                return Ok(Some(Finding::Foreign {
+                return Ok(Some(PriorKeys::Foreign {
                     key: example(key, prefix),
                     id: uuid::Uuid::new_v4().simple().to_string(),
                 }));
             }
             if is_last {
-                return Ok(Some(Finding::Empty));
+                return Ok(Some(PriorKeys::Empty));
             }
         }
     }
@@ -261,20 +263,22 @@ impl<'a> Arrival<'a> {
             if !owners.has_contained_self() && !owners.has_partner() {
                 continue;
             }
-            // Beside another finding, the entry has come with the new pods.
-            if matches!(self.stored(to, prefix).await?, None | Some(Finding::Own)) {
+            // Beside other prior keys, the entry has come with the new pods.
+            if matches!(self.stored(to, prefix).await?, None | Some(PriorKeys::Own)) {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    async fn stored(&self, to: &OpenServer, prefix: &str) -> Result<Option<Finding>, Error> {
+    async fn stored(&self, to: &OpenServer, prefix: &str) -> Result<Option<PriorKeys>, Error> {
         let Some(key) = self.key(prefix) else {
             return Ok(None);
         };
         let text: Option<String> = to.query_if_allowed(&command("GET", key)).await?.flatten();
-        Ok(text.and_then(|text| serde_json::from_str(&text).or_log("parse a stored finding")))
+        Ok(text.and_then(|text| {
+            serde_json::from_str(&text).or_log("parse the prior keys of a prefix")
+        }))
     }
 
     /// Returns the finding that counts, which is that of another agent if it was earlier.
@@ -282,10 +286,10 @@ impl<'a> Arrival<'a> {
         &self,
         to: &OpenServer,
         prefix: &str,
-        finding: &Finding,
-    ) -> Result<Option<Finding>, Error> {
-        if let Some(mut write) = self.write(prefix, finding) {
-            tracing::debug!(prefix, ?finding, "has examined a prefix on a new server");
+        prior_keys: &PriorKeys,
+    ) -> Result<Option<PriorKeys>, Error> {
+        if let Some(mut write) = self.write(prefix, prior_keys) {
+            tracing::debug!(prefix, ?prior_keys, "has examined a prefix on a new server");
             to.query_if_allowed::<()>(write.arg("NX")).await?;
         }
         self.stored(to, prefix).await
@@ -299,11 +303,11 @@ impl<'a> Arrival<'a> {
         Ok(())
     }
 
-    fn write(&self, prefix: &str, finding: &Finding) -> Option<redis::Cmd> {
+    fn write(&self, prefix: &str, prior_keys: &PriorKeys) -> Option<redis::Cmd> {
         let mut write = command("SET", self.key(prefix)?);
-        write.arg(json!(finding).to_string());
+        write.arg(json!(prior_keys).to_string());
         // A move may wait for its confirmation for any time.
-        if !matches!(finding, Finding::Foreign { .. }) {
+        if !matches!(prior_keys, PriorKeys::Foreign { .. }) {
             write.arg("PX").arg(millis(RETENTION));
         }
         Some(write)

@@ -184,7 +184,7 @@ impl Mover {
                 .record(&to)
                 .await?;
         }
-        let held = self.hold_lease(&to, 0).await;
+        let held = self.acquire_lease(&to, 0).await;
         self.name_missing_permissions(held, &[&to]).await?;
         if !self.progress.done {
             let role = self.spec.role.clone();
@@ -287,7 +287,7 @@ impl Mover {
     /// that stay behind, the running jobs that the move waits for, and the number of jobs or keys that are left.
     ///
     /// * Returns `Done` if the audit has found no work on the old server.
-    /// * Returns `Idle` if jobs still run there, or if this is the first audit with findings since the last progress.
+    /// * Returns `Idle` if jobs still run there, or if this is the first audit with output since the last progress.
     /// * Fails otherwise: two audits with no progress between them have found keys, and no worker will finish those.
     fn conclude(&mut self, audit: &Audit, from: &OpenServer) -> Result<Round, Error> {
         let from = from.address();

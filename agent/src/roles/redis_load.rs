@@ -61,7 +61,7 @@ impl LoadWatch {
 impl Duty for LoadWatch {
     const TASK: OptionalTask = OptionalTask::RedisLoad;
     const INTERVAL: Duration = Duration::from_secs(15);
-    type Findings = Vec<ServerLoad>;
+    type Output = Vec<ServerLoad>;
     /// With connections of its own, a sample delays neither a renewal nor a run.
     type TermState = RoleConnections;
 
@@ -69,7 +69,7 @@ impl Duty for LoadWatch {
         &mut self,
         connections: &mut Self::TermState,
         round: Round<'_>,
-    ) -> Report<Self::Findings> {
+    ) -> Report<Self::Output> {
         let gap = self.last_round.elapsed();
         self.last_round = Instant::now();
         if gap > 4 * Self::INTERVAL {
@@ -81,7 +81,7 @@ impl Duty for LoadWatch {
             return Next::AfterEdit.into();
         };
         let mut before = std::mem::take(&mut self.known);
-        let mut report = Report::<Self::Findings>::default();
+        let mut report = Report::<Self::Output>::default();
         let readings = servers::read(round.loaded, settings, connections).await;
         let queues = (self.queue_counts)();
         let app = App::new(round.loaded, &queues);
@@ -94,7 +94,7 @@ impl Duty for LoadWatch {
             let mut watched = before.remove(&key).unwrap_or_default();
             let (load, warnings) = watched.update(reading, settings, &app, now).await;
             self.known.insert(key, watched);
-            report.findings.push(load);
+            report.output.push(load);
             report.problems.extend(warnings);
         }
         report

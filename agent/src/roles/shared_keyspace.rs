@@ -35,7 +35,7 @@ impl Duty for OwnerWatch {
     /// An entry counts as active for 45 s, so one renewal may fail.
     const INTERVAL: Duration = Duration::from_secs(20);
     const NEEDS_READY_POD: bool = false;
-    type Findings = ();
+    type Output = ();
     type TermState = ();
 
     async fn round(&mut self, (): &mut (), Round { loaded, .. }: Round<'_>) -> Report {

@@ -1,4 +1,4 @@
-//! Makes the calls of an engine or a runner, and records their results.
+//! Makes the calls of an engine or a delegate, and records their results.
 //!
 //! A term can end while the app still works on a run. Without a result in the ledger, the next leader would have to
 //! wait for the deadline. So each call runs in a task that outlives the term. `open_call` has the steps of one call.
@@ -66,7 +66,7 @@ pub(crate) enum CallClock {
 
 /// Makes calls and records their results. It outlives the engine.
 #[derive(Clone, Debug)]
-pub(crate) struct CallRunner {
+pub(crate) struct Caller {
     pub runs: Arc<Runs>,
     pub ledger: Ledger,
     pub clock: CallClock,
@@ -132,7 +132,7 @@ pub(super) fn report_startup(runs: &Runs, task: &str, ending: &FinishedRun, row:
     }
 }
 
-impl CallRunner {
+impl Caller {
     /// Makes the call with the configuration `loaded`, records the result, and then reports it to the engine.
     pub(crate) fn start(&self, loaded: Arc<LoadedConfig>, request: CallRequest, token: u64) {
         OpenCall::register(self.clone(), loaded, request, token).spawn();
@@ -190,7 +190,7 @@ impl CallRunner {
         self.runs.call_tasks.spawn(task.instrument(span));
     }
 
-    /// Records the result of an attempt that this runner never starts, and then reports it.
+    /// Records the result of an attempt that this delegate never starts, and then reports it.
     pub(crate) fn record_refused(&self, id: String, attempt: Attempt, outcome: Outcome) {
         let caller = self.clone();
         let span = run_span(&id, &attempt);

@@ -1,7 +1,7 @@
 //! Calls the app for the leader, for schedules with `runOn: AnyPod` and those whose route the leader's app lacks.
 //!
 //! The leader's app alone may lack the capacity for all runs, so the leader assigns some to other pods. This task
-//! executes the decisions of [`cabloy_engine::any_pod::Runner`], and also carries the messages of this agent's engine.
+//! executes the decisions of [`cabloy_engine::any_pod::Delegate`], and also carries the messages of this agent's engine.
 //! `links` sends them by Pub/Sub on the masters.
 
 mod links;
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::any_pod::{
-    ANSWER_LIFETIME, Envelope, Message, Runner, RunnerAction, RunnerContext, TICKET_LIFETIME,
+    ANSWER_LIFETIME, Delegate, DelegateAction, DelegateContext, Envelope, Message, TICKET_LIFETIME,
 };
 use cabloy_engine::safeguards::Rules;
 use cabloy_engine::startup::RuntimeEnvironment;
@@ -23,19 +23,19 @@ use self::links::Links;
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::masters::memory::MemoryMaster;
 use crate::runs::Runs;
-use crate::runs::calls::{CallClock, CallRunner, FinishedCall};
+use crate::runs::calls::{CallClock, CallDelegate, FinishedCall};
 
-/// Interval at which a connected runner checks whether it is still needed.
+/// Interval at which a connected delegate checks whether it is still needed.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Answers the leader's discovery, and runs what it assigns, until `end`. It connects to nothing unless a schedule
 /// has `runOn: AnyPod`, or the app has several workloads.
 pub async fn serve_leader(runs: Arc<Runs>, memory: Option<MemoryMaster>, end: CancellationToken) {
-    let mut outbox = runs.to_runners.open();
+    let mut outbox = runs.to_delegates.open();
     let (received, mut inbox) = mpsc::unbounded_channel();
     let (ended, mut ends) = mpsc::unbounded_channel();
     let mut driver = Driver {
-        runner: Runner::new(runs.member(), Rules::default()),
+        delegate: Delegate::new(runs.member(), Rules::default()),
         links: Links::new(runs.pod.process.clone(), memory, received),
         last_message: None,
         runs: Arc::clone(&runs),
@@ -60,13 +60,13 @@ pub async fn serve_leader(runs: Arc<Runs>, memory: Option<MemoryMaster>, end: Ca
         }
 
         if !driver.is_ready() {
-            let withdrawal = driver.runner.withdraw();
+            let withdrawal = driver.delegate.withdraw();
             driver.send(withdrawal);
         }
 
         // The leader may still assign runs after the last answer, and a stopping agent must refuse them. The token
         // makes the shutdown wait for that, as it waits for a call.
-        if is_within(driver.runner.last_answer(), ANSWER_LIFETIME) {
+        if is_within(driver.delegate.last_answer(), ANSWER_LIFETIME) {
             shutdown_blocker.get_or_insert_with(|| runs.call_tasks.token());
         } else {
             shutdown_blocker = None;
@@ -80,7 +80,7 @@ fn is_within(since: Option<Instant>, span: Duration) -> bool {
 }
 
 struct Driver {
-    runner: Runner,
+    delegate: Delegate,
     links: Links,
     /// Time of the last message that this agent has sent, while an attempt may depend on it.
     last_message: Option<Instant>,
@@ -135,7 +135,7 @@ impl Driver {
             return;
         };
         let now = runs.pod.time();
-        let context = RunnerContext {
+        let context = DelegateContext {
             clock: SystemClock.now(),
             now,
             file: &loaded.file,
@@ -145,21 +145,21 @@ impl Driver {
         };
 
         let ended = self.ended.clone();
-        let caller = |now| CallRunner {
+        let caller = |now| CallDelegate {
             runs: Arc::clone(&runs),
             ledger,
             clock: CallClock::Since(now, context.clock),
             ended,
         };
-        match self.runner.handle(context, message) {
-            Some(RunnerAction::Send(envelope)) => self.send(Some(envelope)),
-            Some(RunnerAction::Call {
+        match self.delegate.handle(context, message) {
+            Some(DelegateAction::Send(envelope)) => self.send(Some(envelope)),
+            Some(DelegateAction::Call {
                 request,
                 token,
                 now,
             }) => caller(now).start(Arc::clone(&loaded), *request, token),
-            Some(RunnerAction::Cancel(nonce)) => _ = runs.cancel_call(&nonce),
-            Some(RunnerAction::Refuse {
+            Some(DelegateAction::Cancel(nonce)) => _ = runs.cancel_call(&nonce),
+            Some(DelegateAction::Refuse {
                 id,
                 attempt,
                 outcome,
@@ -193,7 +193,7 @@ impl Driver {
                 output,
                 stale,
             };
-            self.send(self.runner.to_leader(message));
+            self.send(self.delegate.to_leader(message));
         }
     }
 }

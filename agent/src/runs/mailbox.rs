@@ -1,6 +1,6 @@
 //! Passes messages from one task of the agent to another that may not exist yet, or any more.
 //!
-//! The runner lives as long as the agent, but each term has a new engine. A plain channel would close with its first
+//! The delegate lives as long as the agent, but each term has a new engine. A plain channel would close with its first
 //! reader, so each new reader opens the mailbox again.
 
 use parking_lot::Mutex;

@@ -51,9 +51,9 @@ pub(crate) struct Runs {
     /// Whether other candidates have had a newer configuration for too long.
     pub(super) has_outdated_config: watch::Sender<bool>,
     pub(super) startups: Startups,
-    /// Messages of the engine for runners.
-    pub(super) to_runners: Mailbox<Envelope>,
-    /// Messages of runners for the engine.
+    /// Messages of the engine for delegates.
+    pub(super) to_delegates: Mailbox<Envelope>,
+    /// Messages of delegates for the engine.
     pub(super) to_engine: Mailbox<Message>,
     /// What this agent can give back to masters without data.
     pub(super) ledger_copy: Mutex<LedgerCopy>,
@@ -120,7 +120,7 @@ impl Runs {
                 runs: watch::Sender::default(),
                 finished: watch::Sender::default(),
             },
-            to_runners: Mailbox::new(),
+            to_delegates: Mailbox::new(),
             to_engine: Mailbox::new(),
             ledger_copy: Mutex::default(),
             term: Mutex::default(),
@@ -155,7 +155,7 @@ impl Runs {
         .await;
     }
 
-    /// Describes this agent for the messages between leader and runners.
+    /// Describes this agent for the messages between leader and delegates.
     pub(crate) fn member(&self) -> Member {
         let Identity {
             pod,

@@ -2,7 +2,7 @@
 
 use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
 use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Evaluation, Evidence, Health, evaluate};
+use cabloy_crds::schedule_state::{Evidence, Health, ScheduleHealth, evaluate};
 use cabloy_testkit::redis::{Redis, clock};
 use cabloy_testkit::{require, wait};
 use jiff::Timestamp;
@@ -32,7 +32,7 @@ async fn first_result(agent: &Agent) -> FinishedRun {
     report.results.pop().unwrap()
 }
 
-fn evaluated(report: &ScheduleStatus) -> Evaluation {
+fn evaluated(report: &ScheduleStatus) -> ScheduleHealth {
     let evidence = Evidence {
         name: &report.name,
         is_suspended: false,

@@ -45,7 +45,7 @@ fn edit_shards(stage: &Stage, field: &str, value: &Value) {
 }
 
 /// Waits until the leader knows `count` pods of a workload.
-async fn until_runners(leader: &Agent, workload: &str, count: usize) {
+async fn until_delegates(leader: &Agent, workload: &str, count: usize) {
     let line = format!("cabloy_agent_runners{{workload=\"{workload}\"}} {count}\n");
     wait::until(&line, SOON, async || {
         leader.get("/metrics").await.1.contains(&line).then_some(())
@@ -59,7 +59,7 @@ async fn running(stage: &Stage) -> Vec<Agent> {
     let mut agents = vec![start("a")];
     leader(&agents).await;
     agents.extend(["b", "c", "d"].map(start));
-    until_runners(&agents[0], "web", 4).await;
+    until_delegates(&agents[0], "web", 4).await;
     edit_shards(stage, "triggers", &json!([{"id": "now"}]));
     stage
         .calls_until("all shards", |calls| calls.len() >= 8)
@@ -137,7 +137,7 @@ async fn four_pods_get_two_of_eight_shards_each_and_only_those_of_a_dead_pod_rep
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_a_silent_runner_is_reported_to_the_operator_and_its_shards_repeat_elsewhere() {
+async fn only_a_silent_delegate_is_reported_to_the_operator_and_its_shards_repeat_elsewhere() {
     let stage = shards(&[]);
     let mut agents = running(&stage).await;
     assert_eq!(agents[0].status().await.awaits.len(), 0);

@@ -5,8 +5,8 @@ use std::time::Duration;
 use cabloy_crds::diagnosis::Finding;
 use cabloy_crds::job_pattern::JobPattern;
 use cabloy_crds::job_report::Jobs;
-use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::job_request::JobSelector;
+use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
 
 use crate::cluster::Cluster;

@@ -309,4 +309,3 @@ pub struct Leader {
     #[serde(skip)]
     pub version: Option<String>,
 }
-

@@ -12,7 +12,7 @@ use cabloy_crds::{
     one_line::one_line,
     problem::{Advice, ProblemKind},
     resource::{self, Target},
-    schedule_state::{Evaluation, Evidence, Health, evaluate},
+    schedule_state::{Evidence, Health, ScheduleHealth, evaluate},
     schedule_view::Evaluated,
     suspension::Suspension,
     texts::{Texts, fill},
@@ -52,7 +52,7 @@ pub struct Schedule {
     /// State for scripts.
     state: &'static str,
     #[serde(flatten, serialize_with = "serialize_problem")]
-    pub evaluation: Evaluation,
+    pub evaluation: ScheduleHealth,
     /// Who has suspended it, if that was done with `cabloy` or the dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspension: Option<Suspension>,
@@ -387,7 +387,7 @@ impl Schedule {
 }
 
 /// Returns the state for scripts, which expect `New` before the first result, and `Failed` for a run without a result.
-fn state_name(evaluation: &Evaluation, has_results: bool) -> &'static str {
+fn state_name(evaluation: &ScheduleHealth, has_results: bool) -> &'static str {
     match (evaluation.health, evaluation.problem) {
         (Health::Unknown, Some(ProblemKind::TickUnknown)) => "Failed",
         (Health::NotRunYet | Health::Cancelled, _) => "New",
@@ -406,7 +406,7 @@ fn serialize_sentence<S: serde::Serializer>(
 
 /// Writes the field `problem`, if there is one.
 fn serialize_problem<S: serde::Serializer>(
-    evaluation: &Evaluation,
+    evaluation: &ScheduleHealth,
     to: S,
 ) -> Result<S::Ok, S::Error> {
     let mut fields = serde_json::json!({});

@@ -233,7 +233,8 @@ fn each_command_in_the_status_ends_its_line_and_has_the_readers_context() {
         }
         leader.queues_with_failures = vec![queue];
         let agents = BTreeMap::from([(leader.pod.clone(), leader)]);
-        let mut app = crate::model::app::build::app(&shop(&json!({})), Some(&pods()), &agents, now());
+        let mut app =
+            crate::model::app::build::app(&shop(&json!({})), Some(&pods()), &agents, now());
 
         let mut printed = render::status(&app, &zone(), &staging()).to_string();
         printed += &render::schedule(&app, &app.schedules[0], &zone(), &staging()).to_string();

@@ -29,7 +29,7 @@ pub struct Page {
     /// Answer to a request that has just been stored.
     pub receipt: Option<Receipt>,
     /// Reason why no schedule can run.
-    pub outage: Option<Problem>,
+    pub outage: Option<ProblemRow>,
     /// Time of day at which the state was read.
     pub updated: Option<String>,
     /// Reason why the state is old.
@@ -49,8 +49,8 @@ impl Page {
     }
 }
 
-/// Line for a fact.
-pub struct Problem {
+/// Row for an entry of the status.
+pub struct ProblemRow {
     pub class: &'static str,
     pub title: String,
     /// Page with more about it.

@@ -24,7 +24,7 @@ use crate::cluster::queues::{failed_jobs_path, jobs_path, queues_path};
 use crate::cluster::{Cluster, ClusterArgs, activity_path, direct, history_path};
 use crate::exit_code::Failure;
 use crate::format::local_zone;
-use crate::model::app::{build, App};
+use crate::model::app::{App, build};
 use crate::model::jobs::request_invocation;
 use crate::model::run_log::Excerpt;
 use crate::user_request::{self, ONE_TICK, UserRequest};

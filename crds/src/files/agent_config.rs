@@ -36,7 +36,6 @@ use crate::model::enums::RunOn;
 use crate::model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
 };
-use crate::model::{job_request::{JobAction, JobReceipt, JobRequest}, native_requests::NativeRequests};
 pub use crate::model::redis_client::{
     ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
 };
@@ -47,6 +46,10 @@ pub use crate::model::retry::Retry;
 use crate::model::role_move::FormerServer;
 use crate::model::role_move::RoleMove;
 use crate::model::switchover::{Borrowing, SwitchoverState};
+use crate::model::{
+    job_request::{JobAction, JobReceipt, JobRequest},
+    native_requests::NativeRequests,
+};
 use crate::reports::agent_status::Problem;
 use crate::reports::lists::{each_problem, each_request};
 use crate::reports::termination::Termination;
@@ -166,6 +169,12 @@ pub struct LeaderFile {
 }
 
 impl AgentFile {
+    /// Returns whether the preload reports the app's startups. The operator turns that on together with the guard.
+    #[must_use]
+    pub fn preload_reports(&self) -> bool {
+        self.guard.is_some()
+    }
+
     /// Returns the headers of the app and of all targets.
     pub fn headers(&self) -> impl Iterator<Item = &Header> {
         headers(&self.app, &self.schedules, &self.startups)
@@ -804,8 +813,8 @@ pub struct BootFile {
     #[serde(default, skip_serializing_if = "is_default")]
     pub config_merge: bool,
     /// Whether a `CabloyJS` 4 app repeats a startup with `debounce` after it failed or its process died.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub guards_startups: bool,
+    #[serde(default, rename = "guardsStartups", skip_serializing_if = "is_default")]
+    pub repeats_failed_startups: bool,
     /// Clients that the resource takes over. Absent without a preload, and in the files of releases up to 0.6.0.
     #[serde(default, skip_serializing_if = "is_default")]
     pub adoption: Option<Adoption>,

@@ -360,5 +360,4 @@ mod tests {
         assert_eq!(arguments("V1-a"), "cabloy retry sync V1-a");
         assert_eq!(arguments("-V1"), "cabloy retry -- sync -V1");
     }
-
 }

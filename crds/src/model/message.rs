@@ -228,12 +228,6 @@ impl Message {
             .written_for(place)
     }
 
-    /// Returns whether it has text of the app.
-    #[must_use]
-    pub fn has_quote(&self) -> bool {
-        self.spans().iter().any(|span| span.kind == Kind::Quote)
-    }
-
     /// Returns the message with `placeholder` for each text of the app, and with remedies that name none.
     #[must_use]
     pub fn redacted(&self, placeholder: &str) -> Self {

@@ -9,9 +9,9 @@ use super::agent_status::Problem;
 use super::queue_report::{
     FailedJob, FailedJobs, JobDetails, JobFailure, QueueCounts, StallingJob,
 };
+use crate::job_request::JobSelector;
 use crate::message;
 use crate::message::Message;
-use crate::job_request::JobSelector;
 use crate::problem::ProblemKind;
 use crate::remedy::{JobName, Remedy};
 use crate::syntax::is_default;

@@ -13,7 +13,7 @@ use crate::model::redis_edit::EditStep;
 use crate::model::request::{Receipt, RequestState};
 use crate::model::task_id::is_native;
 use crate::reports::agent_status::{AgentStatus, FinishedRun, StartupState};
-use crate::schedule_state::{Evaluation, Health, Stored};
+use crate::schedule_state::{Health, ScheduleHealth, Stored};
 
 /// Observed state of the `CabloyCluster`.
 #[serde_with::skip_serializing_none]
@@ -305,7 +305,7 @@ pub struct ScheduleProblem {
 impl ScheduleStatus {
     /// Returns the same status with a new evaluation.
     #[must_use]
-    pub fn with(self, evaluation: &Evaluation) -> Self {
+    pub fn with(self, evaluation: &ScheduleHealth) -> Self {
         Self {
             state: Some(evaluation.health.as_str().to_owned()),
             problem: evaluation.problem.map(|kind| ScheduleProblem {
@@ -338,8 +338,8 @@ impl ScheduleStatus {
     pub fn stored(&self) -> Option<Stored> {
         let health = Health::named(self.state.as_ref()?)?;
         let evaluation = match &self.problem {
-            None => Evaluation::plain(health),
-            Some(problem) => Evaluation {
+            None => ScheduleHealth::plain(health),
+            Some(problem) => ScheduleHealth {
                 health,
                 problem: Some(ProblemKind::named(&problem.reason).unwrap_or(ProblemKind::Other)),
                 message: problem.message.clone(),

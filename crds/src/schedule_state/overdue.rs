@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Evaluation, Health, Stored};
+use super::{Health, ScheduleHealth, Stored};
 use crate::message;
 use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
@@ -33,9 +33,9 @@ pub fn is_ahead(time: Timestamp, now: Timestamp) -> bool {
     time.duration_since(now) > TOLERANCE
 }
 
-pub(super) fn overdue(name: &str, due: Timestamp, cause: impl Into<Message>) -> Evaluation {
+pub(super) fn overdue(name: &str, due: Timestamp, cause: impl Into<Message>) -> ScheduleHealth {
     let message = message!["{name} is overdue since ", due, ": ", cause];
-    Evaluation::problem(Health::Overdue, ProblemKind::TickOverdue, message)
+    ScheduleHealth::problem(Health::Overdue, ProblemKind::TickOverdue, message)
 }
 
 /// Evaluates a schedule that is ahead of the clock or behind it.
@@ -43,7 +43,7 @@ pub(super) fn timing_problem(
     name: &str,
     report: &ScheduleStatus,
     now: Timestamp,
-) -> Option<Evaluation> {
+) -> Option<ScheduleHealth> {
     let last_end = || report.results.first().map(|run| run.at);
     let handled = report.handled_until.or_else(last_end);
     if let Some(handled) = handled.filter(|handled| is_ahead(*handled, now)) {
@@ -54,7 +54,7 @@ pub(super) fn timing_problem(
         ]
         .suggesting("when the clock is right", Remedy::Rewind);
         let kind = ProblemKind::ClockAhead;
-        return Some(Evaluation::problem(Health::Overdue, kind, message));
+        return Some(ScheduleHealth::problem(Health::Overdue, kind, message));
     }
 
     let is_late = |due: Timestamp| now.duration_since(due) > TOLERANCE;

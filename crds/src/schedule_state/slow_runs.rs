@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Evaluation, Health};
+use super::{Health, ScheduleHealth};
 use crate::message;
 use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
@@ -22,7 +22,11 @@ const WITHOUT_SUCCESS: SignedDuration = SignedDuration::from_hours(1);
 const STARTUP: SignedDuration = SignedDuration::from_mins(10);
 
 /// Evaluates a schedule whose oldest open run is slow.
-pub(super) fn slow_run(name: &str, report: &ScheduleStatus, now: Timestamp) -> Option<Evaluation> {
+pub(super) fn slow_run(
+    name: &str,
+    report: &ScheduleStatus,
+    now: Timestamp,
+) -> Option<ScheduleHealth> {
     let start = report.runs.iter().filter_map(|run| run.start).min()?;
     // The tick of a backfill may be any time before its start.
     let last_success = report
@@ -50,7 +54,7 @@ pub(super) fn slow_run(name: &str, report: &ScheduleStatus, now: Timestamp) -> O
             task: name.to_owned(),
         },
     );
-    Some(Evaluation::problem(
+    Some(ScheduleHealth::problem(
         Health::Overdue,
         ProblemKind::RunSlow,
         message,

@@ -55,7 +55,7 @@ fn health(report: &ScheduleStatus, now: i64) -> Health {
 
 fn stored(health: Health) -> Stored {
     Stored {
-        evaluation: Evaluation::plain(health),
+        evaluation: ScheduleHealth::plain(health),
         next: Some(at(DAY)),
     }
 }
@@ -237,7 +237,7 @@ fn a_schedule_that_has_ended_needs_no_attention() {
         ..nightly()
     };
     let evaluation = evaluate(evidence(Some(&report)), at(30 * DAY));
-    assert_eq!(evaluation, Evaluation::plain(Health::Ended));
+    assert_eq!(evaluation, ScheduleHealth::plain(Health::Ended));
 }
 
 #[test]
@@ -257,12 +257,16 @@ fn without_a_report_only_a_schedule_of_the_resource_becomes_overdue() {
 
 #[test]
 fn without_a_leader_a_stored_problem_stays_and_nothing_is_ok() {
-    let failed = Evaluation::problem(Health::Failed, ProblemKind::TickFailed, String::new());
+    let failed = ScheduleHealth::problem(Health::Failed, ProblemKind::TickFailed, String::new());
     for (evaluation, now, expected) in [
-        (Evaluation::plain(Health::Ok), 10, Health::Unknown),
-        (Evaluation::plain(Health::Running), 10, Health::Unknown),
-        (Evaluation::plain(Health::NotRunYet), 10, Health::Unknown),
-        (Evaluation::plain(Health::Ok), 2 * DAY, Health::Overdue),
+        (ScheduleHealth::plain(Health::Ok), 10, Health::Unknown),
+        (ScheduleHealth::plain(Health::Running), 10, Health::Unknown),
+        (
+            ScheduleHealth::plain(Health::NotRunYet),
+            10,
+            Health::Unknown,
+        ),
+        (ScheduleHealth::plain(Health::Ok), 2 * DAY, Health::Overdue),
         (failed, 10, Health::Failed),
     ] {
         let next = Some(at(DAY));

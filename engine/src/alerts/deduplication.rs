@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::problems::problem_subject;
-use super::subjects::{self, Item, PROBLEM_PREFIX, SETTLE_TIME, State, Subject};
+use super::subjects::{self, AlertEntry, PROBLEM_PREFIX, SETTLE_TIME, State, Subject};
 
 /// Interval between reminders of a subject that still fails.
 const REMINDER: SignedDuration = SignedDuration::from_hours(24);
@@ -46,7 +46,7 @@ impl NotificationLog {
     }
 
     /// Requeues the alerts that did not fit into their message, by restoring their entries from the log `before`.
-    pub fn requeue<'a>(&mut self, lines: impl IntoIterator<Item = &'a Item>, before: &Self) {
+    pub fn requeue<'a>(&mut self, lines: impl IntoIterator<Item = &'a AlertEntry>, before: &Self) {
         fn restore<T: Clone>(
             map: &mut BTreeMap<String, T>,
             before: &BTreeMap<String, T>,
@@ -57,7 +57,7 @@ impl NotificationLog {
                 None => map.remove(key),
             };
         }
-        for key in lines.into_iter().map(Item::key) {
+        for key in lines.into_iter().map(AlertEntry::key) {
             self.until = before.until.or(self.until);
             restore(&mut self.open, &before.open, &key);
             restore(&mut self.missed, &before.missed, &key);
@@ -107,7 +107,7 @@ pub fn pending_alerts(
     subjects: &[Subject],
     watched_since: Timestamp,
     now: Timestamp,
-) -> (Vec<Item>, NotificationLog) {
+) -> (Vec<AlertEntry>, NotificationLog) {
     let ended = ended_problems(log, subjects, watched_since);
     let mut firing = Vec::new();
     let mut resolved = Vec::new();
@@ -140,7 +140,7 @@ pub fn pending_alerts(
                 .insert(key.clone(), Reported::new(cause, reported, now));
         } else if let Some(reported) = reported {
             if is_resolved(subject, &reported, now) {
-                resolved.push(Item {
+                resolved.push(AlertEntry {
                     state: State::Of(Health::Ok),
                     // The success may have covered the failed ticks. A repair would then do their work twice.
                     command: None,
@@ -208,7 +208,7 @@ fn firing_alert(
     subject: &Subject,
     log: &NotificationLog,
     now: Timestamp,
-) -> Option<(Item, String)> {
+) -> Option<(AlertEntry, String)> {
     let failed_ticks = &subject.base_item.failed_ticks;
     let has_unreported = failed_ticks
         .updated
@@ -247,7 +247,7 @@ fn firing_alert(
         }
     }
     if has_unreported && let Some(range) = failed_ticks.ranges.last() {
-        return Some(subjects::with_cause(Item {
+        return Some(subjects::with_cause(AlertEntry {
             state: State::Of(Health::Failed),
             tick: Some(range.last),
             ..subject.base_item.clone()

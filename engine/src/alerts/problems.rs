@@ -12,7 +12,7 @@ use cabloy_crds::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::subjects::{Item, Kind, PROBLEM_PREFIX, SETTLE_TIME, State, Subject, named};
+use super::subjects::{AlertEntry, Kind, PROBLEM_PREFIX, SETTLE_TIME, State, Subject, named};
 
 /// Maximum time in which a new leader finds the problems of the former one again.
 const REDISCOVERY: SignedDuration = SignedDuration::from_secs(90);
@@ -68,7 +68,7 @@ impl Problems {
             if let Some(problem) = current.get(key)
                 && (problem.reason.has(Trait::Urgent) || now.duration_since(*start) >= SETTLE_TIME)
             {
-                let item = Item {
+                let item = AlertEntry {
                     state: State::Warning,
                     message: problem.message.clone(),
                     ..subject.base_item.clone()
@@ -143,7 +143,7 @@ fn current_problems<'a>(
     current
 }
 
-impl Item {
+impl AlertEntry {
     /// Returns kind and location of the problem that a line is about. Its name is a stored key,
     /// which is all that remains of a problem that has ended.
     #[must_use]

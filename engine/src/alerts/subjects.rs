@@ -16,7 +16,7 @@ use cabloy_crds::message::Message;
 use cabloy_crds::problem::ProblemKind;
 use cabloy_crds::remedy::Remedy;
 use cabloy_crds::schedule_state::{
-    Evaluation, Health, describe_silence, describe_slow_startup, evaluate_report,
+    Health, ScheduleHealth, describe_silence, describe_slow_startup, evaluate_report,
 };
 use cabloy_crds::schedule_view::Evaluated;
 use cabloy_crds::task_id::TaskId;
@@ -68,7 +68,7 @@ pub enum State {
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Item {
+pub struct AlertEntry {
     /// Kind of its subject.
     pub kind: Kind,
     /// Name of its subject.
@@ -107,7 +107,7 @@ fn sentence<S: Serializer>(message: &Message, serializer: S) -> Result<S::Ok, S:
     serializer.serialize_str(message.sentence())
 }
 
-impl Item {
+impl AlertEntry {
     /// Returns whether the line is about a run that the app has got, and that has ended badly.
     #[must_use]
     pub fn is_failed_run(&self) -> bool {
@@ -131,7 +131,7 @@ impl Item {
     }
 }
 
-impl Evaluated for Item {
+impl Evaluated for AlertEntry {
     fn name(&self) -> &str {
         &self.name
     }
@@ -150,9 +150,9 @@ pub struct Subject {
     /// Name in the saved state of a receiver.
     pub key: String,
     /// Line that names the subject, without a state.
-    pub base_item: Item,
+    pub base_item: AlertEntry,
     /// What is wrong now, and its cause. Another cause raises another alert.
-    pub firing: Option<(Item, String)>,
+    pub firing: Option<(AlertEntry, String)>,
     /// Whether there is evidence that it works.
     pub is_healthy: bool,
     /// Whether a person has made it work. That person waits for an answer.
@@ -160,7 +160,7 @@ pub struct Subject {
     /// Whether each further failed tick raises an alert: ticks are rare, or a person has asked for the run.
     pub notifies_each_tick: bool,
     /// Last failed run, with its end. A success may have followed.
-    pub last_failure: Option<(Item, Timestamp)>,
+    pub last_failure: Option<(AlertEntry, Timestamp)>,
     /// Number of all missed ticks, and the last of them.
     pub missed: Option<(u64, Option<Timestamp>)>,
     /// Last time at which something was wrong.
@@ -206,7 +206,7 @@ pub fn of_schedules(file: &AgentFile, status: &AgentStatus, now: Timestamp) -> V
     for RemovedRun { schedule, result } in &status.removed_runs {
         if result.has_failed() && subjects.iter().all(|known| known.key != *schedule) {
             let mut subject = named(Kind::Schedule, schedule);
-            let failure = Item {
+            let failure = AlertEntry {
                 command: None,
                 zone: "UTC".to_owned(),
                 ..of_result(&subject.base_item, result)
@@ -236,10 +236,10 @@ fn awaits_cause(file: &AgentFile, report: &ScheduleStatus, now: Timestamp) -> bo
 pub(super) fn named(kind: Kind, name: &str) -> Subject {
     Subject {
         key: name.to_owned(),
-        base_item: Item {
+        base_item: AlertEntry {
             kind,
             name: name.to_owned(),
-            ..Item::default()
+            ..AlertEntry::default()
         },
         ..Subject::default()
     }
@@ -253,7 +253,7 @@ fn of_schedule(
 ) -> Subject {
     let name = &report.name;
     let evaluation = evaluate_report(report, now);
-    let base_item = Item {
+    let base_item = AlertEntry {
         description,
         zone: zone.to_owned(),
         failed_ticks: report.failed_ticks.clone(),
@@ -290,14 +290,14 @@ fn of_schedule(
 /// Returns the alert about what is wrong with a schedule now, and its cause. `failure` describes its last failed run.
 fn schedule_alert(
     report: &ScheduleStatus,
-    evaluation: &Evaluation,
-    base_item: &Item,
-    failure: Option<Item>,
-) -> Option<(Item, String)> {
+    evaluation: &ScheduleHealth,
+    base_item: &AlertEntry,
+    failure: Option<AlertEntry>,
+) -> Option<(AlertEntry, String)> {
     let problem = evaluation.problem?;
     let state = State::Of(evaluation.health);
     let command = first_remedy(&evaluation.message);
-    let evaluated = Item {
+    let evaluated = AlertEntry {
         state,
         reason: problem.to_string(),
         message: evaluation.message.clone(),
@@ -312,7 +312,7 @@ fn schedule_alert(
         {
             with_cause(failure)
         }
-        (ProblemKind::SchedulePaused, Some(failure)) => with_cause(Item {
+        (ProblemKind::SchedulePaused, Some(failure)) => with_cause(AlertEntry {
             state,
             command,
             ..failure
@@ -349,18 +349,18 @@ fn first_remedy(message: &Message) -> Option<Remedy> {
 }
 
 /// Pairs an alert with its usual cause: its health, such as `Failed` or `Missed`.
-pub(super) fn with_cause(item: Item) -> (Item, String) {
+pub(super) fn with_cause(item: AlertEntry) -> (AlertEntry, String) {
     let cause = item.health().as_str().to_owned();
     (item, cause)
 }
 
-fn of_result(base_item: &Item, result: &FinishedRun) -> Item {
+fn of_result(base_item: &AlertEntry, result: &FinishedRun) -> AlertEntry {
     let tick = result.trigger.is_none().then_some(result.tick);
     let health = match result.verdict {
         Verdict::Unknown => Health::Unknown,
         _ => Health::Failed,
     };
-    Item {
+    AlertEntry {
         state: State::Of(health),
         tick,
         attempts: Some(result.attempts),
@@ -372,8 +372,8 @@ fn of_result(base_item: &Item, result: &FinishedRun) -> Item {
 }
 
 /// Returns the line about the missed ticks up to `last`.
-pub(super) fn missed(base_item: &Item, ticks: u64, last: Option<Timestamp>) -> Item {
-    Item {
+pub(super) fn missed(base_item: &AlertEntry, ticks: u64, last: Option<Timestamp>) -> AlertEntry {
+    AlertEntry {
         state: State::Of(Health::Missed),
         tick: last,
         ticks: Some(ticks),
@@ -450,7 +450,7 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
             }
             summary.at = run.outcome().map_or(now, |outcome| outcome.at);
             termination::explain_run(&file.operator_state.terminations, &mut summary);
-            let item = Item {
+            let item = AlertEntry {
                 state: State::Of(Health::Failed),
                 attempts: Some(summary.attempts),
                 reason: summary.reason,
@@ -462,7 +462,7 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
         }
         NextStep::Wait(deadline) if run.is_silent() && !is_done => {
             let message = describe_silence(&name, run.lost_pod().as_ref(), Some(deadline));
-            let item = Item {
+            let item = AlertEntry {
                 state: State::Of(Health::Unknown),
                 reason: ProblemKind::StartupSilent.to_string(),
                 command: first_remedy(&message),
@@ -478,7 +478,7 @@ fn of_startup(file: &AgentFile, startup: &Startup, runs: &StartupRuns, now: Time
                 && let Some((start, pod)) = run.origin()
                 && let Some(message) = describe_slow_startup(start, pod, now) =>
         {
-            let item = Item {
+            let item = AlertEntry {
                 state: State::Of(Health::Overdue),
                 reason: ProblemKind::StartupSlow.to_string(),
                 command: first_remedy(&message),

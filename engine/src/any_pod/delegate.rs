@@ -1,6 +1,6 @@
 //! Decisions of an agent that calls its app for the leader.
 //!
-//! A runner acts only on a ticket that it remembers, and it remembers the attempts of each ticket as long as the ticket
+//! A delegate acts only on a ticket that it remembers, and it remembers the attempts of each ticket as long as the ticket
 //! itself. So no clock can make it start an attempt twice.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// State of the agent at one step.
 #[derive(Clone, Copy, Debug)]
-pub struct RunnerContext<'a> {
+pub struct DelegateContext<'a> {
     /// Time since boot.
     pub clock: Instant,
     /// Time of day, for attempts without a known ticket.
@@ -42,7 +42,7 @@ pub struct RunnerContext<'a> {
 
 /// Action that the driver must execute.
 #[derive(Clone, Debug, PartialEq)]
-pub enum RunnerAction {
+pub enum DelegateAction {
     /// Sends a message.
     Send(Envelope),
     /// Calls the app, and records the result.
@@ -67,7 +67,7 @@ pub enum RunnerAction {
     },
 }
 
-/// A runner's promise to take attempts for a short time. It issues one with each answer to a discovery.
+/// A delegate's promise to take attempts for a short time. It issues one with each answer to a discovery.
 #[derive(Debug)]
 struct Ticket {
     issued: Instant,
@@ -86,9 +86,9 @@ impl Ticket {
     }
 }
 
-/// State machine of a runner. It lives as long as the agent's process.
+/// State machine of a delegate. It lives as long as the agent's process.
 #[derive(Debug)]
-pub struct Runner {
+pub struct Delegate {
     member: Member,
     rules: Rules,
     tickets: BTreeMap<u64, Ticket>,
@@ -97,8 +97,8 @@ pub struct Runner {
     last_discovery: Option<(String, Timestamp)>,
 }
 
-impl Runner {
-    /// Creates a runner without tickets.
+impl Delegate {
+    /// Creates a delegate without tickets.
     #[must_use]
     pub fn new(member: Member, rules: Rules) -> Self {
         Self {
@@ -111,18 +111,24 @@ impl Runner {
     }
 
     /// Handles a message of a leader.
-    pub fn handle(&mut self, context: RunnerContext<'_>, message: Message) -> Option<RunnerAction> {
+    pub fn handle(
+        &mut self,
+        context: DelegateContext<'_>,
+        message: Message,
+    ) -> Option<DelegateAction> {
         self.forget_expired_tickets(context.clock);
         match message {
             Message::Discovery { leader, at } => {
-                self.answer(context, leader, at).map(RunnerAction::Send)
+                self.answer(context, leader, at).map(DelegateAction::Send)
             }
             Message::Start(start) => self.start(context, start),
             Message::Check { id, attempt } => {
-                // With an unknown ticket, the runner cannot know whether it has started the attempt (R3).
+                // With an unknown ticket, the delegate cannot know whether it has started the attempt (R3).
                 let must_refuse = match self.ticket(&attempt.nonce) {
-                    None => !self.rules.hold(Rule::CheckNeedsTicket),
-                    Some(_) if self.rules.hold(Rule::RefusalIsFinal) => self.decide(&attempt.nonce),
+                    None => !self.rules.enforce(Rule::CheckNeedsTicket),
+                    Some(_) if self.rules.enforce(Rule::RefusalIsFinal) => {
+                        self.decide(&attempt.nonce)
+                    }
                     Some(ticket) => !ticket.decided.contains(&attempt.nonce),
                 };
                 must_refuse.then(|| self.refuse(context, id, attempt, "did not receive the run"))
@@ -131,13 +137,13 @@ impl Runner {
                 let was_undecided = self.decide(&attempt.nonce);
                 if was_undecided {
                     let outcome = Outcome::cancelled(self.time(context, &attempt));
-                    Some(RunnerAction::Refuse {
+                    Some(DelegateAction::Refuse {
                         id,
                         attempt,
                         outcome,
                     })
                 } else {
-                    Some(RunnerAction::Cancel(attempt.nonce))
+                    Some(DelegateAction::Cancel(attempt.nonce))
                 }
             }
             Message::Available(_) | Message::Unavailable { .. } | Message::Ended { .. } => None,
@@ -185,7 +191,7 @@ impl Runner {
 
     fn answer(
         &mut self,
-        context: RunnerContext<'_>,
+        context: DelegateContext<'_>,
         leader: String,
         at: Timestamp,
     ) -> Option<Envelope> {
@@ -215,7 +221,7 @@ impl Runner {
         }))
     }
 
-    fn start(&mut self, context: RunnerContext<'_>, start: Start) -> Option<RunnerAction> {
+    fn start(&mut self, context: DelegateContext<'_>, start: Start) -> Option<DelegateAction> {
         let Start {
             id,
             attempt,
@@ -226,12 +232,12 @@ impl Runner {
         } = start;
         let (age, is_void) = match self.ticket(&attempt.nonce) {
             Some(ticket) => (context.clock.since(ticket.issued), ticket.is_void),
-            None if self.rules.hold(Rule::StartNeedsTicket) => return None,
+            None if self.rules.enforce(Rule::StartNeedsTicket) => return None,
             None => (Duration::ZERO, false),
         };
         if self.ticket(&attempt.nonce).is_some() {
             let was_undecided = self.decide(&attempt.nonce);
-            if !was_undecided && self.rules.hold(Rule::StartOnce) {
+            if !was_undecided && self.rules.enforce(Rule::StartOnce) {
                 return None;
             }
         }
@@ -249,17 +255,17 @@ impl Runner {
             latest.is_some_and(|ticket| ticket.leader_time(context.clock) >= attempt.deadline);
         let is_late = age >= Duration::from_millis(within_ms) || is_past_deadline;
 
-        if !context.is_ready || (is_void && self.rules.hold(Rule::TicketsEndWithApp)) {
+        if !context.is_ready || (is_void && self.rules.enforce(Rule::TicketsEndWithApp)) {
             return Some(self.refuse(context, id, attempt, "is not ready"));
         }
-        if is_late && self.rules.hold(Rule::StartInTime) {
+        if is_late && self.rules.enforce(Rule::StartInTime) {
             return Some(self.refuse(context, id, attempt, "received the run too late"));
         }
         let Some(call) = call else {
             return Some(self.refuse(context, id, attempt, "does not know the schedule yet"));
         };
 
-        Some(RunnerAction::Call {
+        Some(DelegateAction::Call {
             request: Box::new(call),
             token,
             now: self.time(context, &attempt),
@@ -286,7 +292,7 @@ impl Runner {
     }
 
     /// Returns the leader's time of day. An idle follower polls no master, so its own time may be out of date.
-    fn time(&self, context: RunnerContext<'_>, attempt: &Attempt) -> Timestamp {
+    fn time(&self, context: DelegateContext<'_>, attempt: &Attempt) -> Timestamp {
         match self.ticket(&attempt.nonce) {
             Some(ticket) => ticket.leader_time(context.clock),
             None => context.now,
@@ -295,17 +301,17 @@ impl Runner {
 
     fn refuse(
         &self,
-        context: RunnerContext<'_>,
+        context: DelegateContext<'_>,
         id: String,
         attempt: Attempt,
         why: &str,
-    ) -> RunnerAction {
+    ) -> DelegateAction {
         let now = self.time(context, &attempt);
         let factor = 2_u32.saturating_pow(attempt.number.saturating_sub(1));
         let pause = FIRST_PAUSE.saturating_mul(factor).min(MAX_PAUSE);
         let message = format!("pod {} {why}", self.member.pod);
         let outcome = Outcome::refused("NotStarted", message, pause, now);
-        RunnerAction::Refuse {
+        DelegateAction::Refuse {
             id,
             attempt,
             outcome,

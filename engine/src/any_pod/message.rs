@@ -1,4 +1,4 @@
-//! Messages between the leader and the runners. During a rollout, agents of different releases exchange them. So a
+//! Messages between the leader and the delegates. During a rollout, agents of different releases exchange them. So a
 //! release only adds optional fields, kinds and values of enums, and never changes a serialized name.
 
 use jiff::Timestamp;
@@ -17,28 +17,28 @@ pub struct Envelope {
     pub message: Message,
 }
 
-/// A message. The leader sends the first four kinds, and runners send the others.
+/// A message. The leader sends the first four kinds, and delegates send the others.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Message {
     /// Asks all agents whether they take runs.
     #[serde(rename = "roll")]
     Discovery {
-        /// Process of the leader. Runners send their messages there.
+        /// Process of the leader. Delegates send their messages there.
         leader: String,
         /// Time of the discovery.
         at: Timestamp,
     },
-    /// Asks a runner to call its app. A majority has stored the claim.
+    /// Asks a delegate to call its app. A majority has stored the claim.
     Start(Start),
-    /// Asks a runner to refuse an attempt if it has not received its start.
+    /// Asks a delegate to refuse an attempt if it has not received its start.
     Check {
         /// Id of the run.
         id: String,
         /// The attempt.
         attempt: Attempt,
     },
-    /// Asks a runner to close the call of an attempt, or never to start it.
+    /// Asks a delegate to close the call of an attempt, or never to start it.
     Cancel {
         /// Id of the run.
         id: String,
@@ -70,7 +70,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// Returns whether a runner has sent the message.
+    /// Returns whether a delegate has sent the message.
     #[must_use]
     pub fn is_for_leader(&self) -> bool {
         matches!(
@@ -80,11 +80,11 @@ impl Message {
     }
 }
 
-/// Answer of a runner to a discovery.
+/// Answer of a delegate to a discovery.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Answer {
-    /// The runner.
+    /// The delegate.
     pub member: Member,
     /// Time of the discovery.
     #[serde(rename = "roll")]
@@ -101,19 +101,19 @@ pub struct Answer {
     pub command_slots: Option<CommandSlots>,
 }
 
-/// Request to call the app. The runner takes the target from its own file.
+/// Request to call the app. The delegate takes the target from its own file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Start {
     /// Id of the run.
     pub id: String,
-    /// The attempt. Its nonce contains a ticket of the runner.
+    /// The attempt. Its nonce contains a ticket of the delegate.
     pub attempt: Attempt,
     /// Time of the claim.
     pub claimed: Timestamp,
     /// Fencing token of the leader that claimed.
     pub token: u64,
-    /// Maximum age of the ticket at the start, in milliseconds. So it does not depend on the runner's time of day.
+    /// Maximum age of the ticket at the start, in milliseconds. So it does not depend on the delegate's time of day.
     pub within_ms: u64,
     /// Name of the run that this one repairs.
     #[serde(default, skip_serializing_if = "Option::is_none")]

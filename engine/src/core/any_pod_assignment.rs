@@ -1,4 +1,4 @@
-//! The leader's part of [`crate::any_pod`]. It discovers the runners, asks one of them to start each attempt, and
+//! The leader's part of [`crate::any_pod`]. It discovers the delegates, asks one of them to start each attempt, and
 //! checks or cancels that attempt later. Any message may be lost, so the leader repeats its checks and cancellations.
 
 use std::collections::BTreeMap;
@@ -11,14 +11,14 @@ use jiff::Timestamp;
 
 use super::claims::CLOCK_DRIFT_DIVISOR;
 use super::concurrency_limit::CallKind;
-use super::runner_selection::{Offer, Placement, Requirements};
+use super::delegate_selection::{Offer, Placement, Requirements};
 use super::{Action, Core, EngineUpdate, WakeKey};
 use crate::any_pod::{self, DISCOVERY_INTERVAL, Envelope, Message, Start, TICKET_LIFETIME};
 use crate::record_id::RecordId;
 use crate::runs::{Attempt, Outcome, Run, elapsed, saturating_add};
 use crate::safeguards::Rule;
 
-/// Maximum time from a claim to its start on a runner.
+/// Maximum time from a claim to its start on a delegate.
 const START_WITHIN: Duration = Duration::from_secs(5);
 
 /// Delay before the next attempt if no pod may run a schedule.
@@ -27,14 +27,14 @@ const NO_POD_PAUSE: Duration = Duration::from_secs(5);
 impl Core {
     /// Returns the number of ready pods by workload, while a schedule has `runOn: AnyPod`.
     #[must_use]
-    pub fn runners(&self, now: Timestamp) -> BTreeMap<String, usize> {
+    pub fn delegates(&self, now: Timestamp) -> BTreeMap<String, usize> {
         let mut counts = BTreeMap::new();
         if !self.has_any_pod_schedules {
             return counts;
         }
 
         let others = self
-            .runner_pool
+            .delegate_pool
             .offers(now)
             .map(|offer| &offer.answer.member);
         for member in others.chain([&self.config.member]) {
@@ -44,15 +44,15 @@ impl Core {
     }
 
     /// Records the address of a master that is out of memory, while no other one works. Newer versions of Redis then
-    /// refuse `SUBSCRIBE`, so the leader finds no runner, however healthy that is.
+    /// refuse `SUBSCRIBE`, so the leader finds no delegate, however healthy that is.
     pub fn set_full_master(&mut self, address: Option<String>) {
-        self.runner_pool.full_master = address;
+        self.delegate_pool.full_master = address;
     }
 
     pub(super) fn on_message(&mut self, message: Message, now: Timestamp) {
         match message {
-            Message::Available(answer) => self.runner_pool.add(answer, now),
-            Message::Unavailable { uid } => self.runner_pool.withdraw(&uid),
+            Message::Available(answer) => self.delegate_pool.add(answer, now),
+            Message::Unavailable { uid } => self.delegate_pool.withdraw(&uid),
             Message::Ended {
                 id,
                 nonce,
@@ -73,15 +73,15 @@ impl Core {
     }
 
     /// Starts a discovery if it is due, and then gives free capacity to the schedules that wait for it.
-    pub(super) fn step_runners(&mut self, now: Timestamp) {
+    pub(super) fn step_delegates(&mut self, now: Timestamp) {
         if !self.has_any_pod_schedules
-            && !self.runner_pool.has_open()
+            && !self.delegate_pool.has_open()
             && self.waiting_for_pods.waiting().next().is_none()
         {
             return;
         }
-        let before = self.runner_pool.last_discovery();
-        if self.runner_pool.start_discovery_if_due(now) {
+        let before = self.delegate_pool.last_discovery();
+        if self.delegate_pool.start_discovery_if_due(now) {
             let leader = self.config.member.process.clone();
             let message = Message::Discovery { leader, at: now };
             self.actions
@@ -89,7 +89,7 @@ impl Core {
             self.check_open_attempts(before, now);
         }
         self.timers
-            .set(WakeKey::Discovery, self.runner_pool.wake(now));
+            .set(WakeKey::Discovery, self.delegate_pool.wake(now));
         while let Some(name) = self.next_any_pod_turn(now) {
             self.waiting_for_pods.remove(&name);
             self.step_schedule(&name, now);
@@ -132,7 +132,7 @@ impl Core {
         let has_capacity = self.concurrency.has_capacity(CallKind::App, limit, now)
             && (!is_command || self.has_command_slot());
         let commands =
-            is_command.then(|| self.runner_pool.count_open(|name| self.is_command(name)));
+            is_command.then(|| self.delegate_pool.count_open(|name| self.is_command(name)));
         let requirements = Requirements {
             needs_port: schedule.target.needs_port(),
             commands: commands.as_ref(),
@@ -146,7 +146,7 @@ impl Core {
             leader: &self.config.member,
             leader_calls: has_capacity.then(|| self.concurrency.calls(CallKind::App)),
         };
-        self.runner_pool.place(requirements, now)
+        self.delegate_pool.place(requirements, now)
     }
 
     /// Claims an attempt for the best pod, or lets its schedule wait. Returns whether the attempt has ended at once.
@@ -165,7 +165,7 @@ impl Core {
         let run = active.runs().map(|(_, run)| run).find(|run| run.id == id);
 
         let offer = match self.place(active.schedule(), run, now) {
-            Placement::Runner(offer) => Some(offer.clone()),
+            Placement::Delegate(offer) => Some(offer.clone()),
             Placement::Leader => None,
             Placement::Later => {
                 self.waiting_for_pods.wait(name);
@@ -188,7 +188,7 @@ impl Core {
             }
         };
         let process = offer.as_ref().map(|offer| &*offer.answer.member.process);
-        self.runner_pool.choose(name, process);
+        self.delegate_pool.choose(name, process);
         let is_local = offer.is_none();
         let nonce = self.claim(key, id, number, timeout, offer, now);
         if is_local && let Some(nonce) = nonce {
@@ -199,7 +199,7 @@ impl Core {
 
     fn describe_no_pod(&self, schedule: &Schedule) -> String {
         let advice = "scale it above 0";
-        if let Some(address) = &self.runner_pool.full_master {
+        if let Some(address) = &self.delegate_pool.full_master {
             format!(
                 "Redis at {address} is out of memory, so the leader may not reach other pods: \
                  raise maxmemory, or free some memory"
@@ -210,7 +210,7 @@ impl Core {
         } else if schedule
             .workloads
             .iter()
-            .any(|name| self.runner_pool.has_no_port(name))
+            .any(|name| self.delegate_pool.has_no_port(name))
         {
             format!(
                 "no pod of {} listens: let the app open its port, or name another workload",
@@ -224,7 +224,7 @@ impl Core {
         }
     }
 
-    /// Counts the open attempts of a schedule on runners again.
+    /// Counts the open attempts of a schedule on delegates again.
     pub(super) fn count_open_attempts(&mut self, name: &Arc<str>, now: Timestamp) {
         let runs = self
             .schedules
@@ -239,11 +239,11 @@ impl Core {
             .filter_map(Run::attempt)
             .filter(|attempt| now < attempt.deadline)
             .filter_map(|attempt| any_pod::ticket(&attempt.nonce));
-        self.runner_pool
+        self.delegate_pool
             .set_open(name, tickets.map(|(process, _)| process));
     }
 
-    /// Asks a runner to start the attempt of the run `id`, whose claim is stored (R1).
+    /// Asks a delegate to start the attempt of the run `id`, whose claim is stored (R1).
     pub(super) fn assign(
         &mut self,
         key: &WakeKey,
@@ -269,7 +269,7 @@ impl Core {
             node,
         });
         let repairs = run.repairs().cloned();
-        // The runner's time of day may be out of date. So it gets the limit as a maximum age of its ticket.
+        // The delegate's time of day may be out of date. So it gets the limit as a maximum age of its ticket.
         let until = call_until.min(saturating_add(claimed, START_WITHIN));
         let within = elapsed(offer.received, until);
         let within = within.saturating_sub(within / CLOCK_DRIFT_DIVISOR);
@@ -287,12 +287,12 @@ impl Core {
             repairs,
             within_ms: within.as_millis().try_into().unwrap_or_default(),
         };
-        self.send_to_runner(&nonce, Message::Start(start));
+        self.send_to_delegate(&nonce, Message::Start(start));
     }
 
-    /// Cancels the attempt of a runner. Returns whether the leader may record that itself: no start is possible any
-    /// more (R4). Until then, only the runner records it.
-    pub(super) fn cancel_on_runner(
+    /// Cancels the attempt of a delegate. Returns whether the leader may record that itself: no start is possible any
+    /// more (R4). Until then, only the delegate records it.
+    pub(super) fn cancel_on_delegate(
         &mut self,
         id: &str,
         attempt: &Attempt,
@@ -303,14 +303,14 @@ impl Core {
             id: id.to_owned(),
             attempt: attempt.clone(),
         };
-        self.send_to_runner(&attempt.nonce, message);
+        self.send_to_delegate(&attempt.nonce, message);
         elapsed(claimed, now) >= START_WITHIN + DISCOVERY_INTERVAL
-            || !self.config.rules.hold(Rule::CancelByRunner)
+            || !self.config.rules.enforce(Rule::CancelByDelegate)
     }
 
     /// Repeats cancellations, and asks for attempts that are 1, 2, 4 … seconds old whether they have started.
     fn check_open_attempts(&mut self, before: Option<Timestamp>, now: Timestamp) {
-        let on_runners: Vec<_> = self
+        let on_delegates: Vec<_> = self
             .schedule_runs()
             .filter(|run| run.runs_elsewhere())
             .filter_map(|run| {
@@ -319,7 +319,7 @@ impl Core {
             })
             .filter(|(_, attempt, _)| any_pod::ticket(&attempt.nonce).is_some())
             .collect();
-        for (id, attempt, claimed) in on_runners {
+        for (id, attempt, claimed) in on_delegates {
             let Some((name, _)) = RecordId::parse_run(&id) else {
                 continue;
             };
@@ -336,19 +336,19 @@ impl Core {
             let log_of_age = |at| elapsed(claimed, at).as_secs().checked_ilog2();
             let is_due = log_of_age(now) != before.and_then(log_of_age)
                 && elapsed(claimed, now) < TICKET_LIFETIME;
-            if is_due && self.config.rules.hold(Rule::CheckAttempts) {
+            if is_due && self.config.rules.enforce(Rule::CheckAttempts) {
                 self.check_attempt(id, attempt, claimed);
             }
         }
     }
 
-    /// Asks a runner to refuse an attempt whose start it has not received (R3).
+    /// Asks a delegate to refuse an attempt whose start it has not received (R3).
     fn check_attempt(&mut self, id: String, attempt: Attempt, claimed: Timestamp) {
         let nonce = attempt.nonce.clone();
         // The first two branches break a rule on purpose. Only a simulator takes them.
-        if !self.config.rules.hold(Rule::RunnerRefuses) {
+        if !self.config.rules.enforce(Rule::DelegateRefuses) {
             self.actions.push(Action::RecordNotStarted { id, attempt });
-        } else if !self.config.rules.hold(Rule::ClaimerStarts) {
+        } else if !self.config.rules.enforce(Rule::ClaimerStarts) {
             let start = Start {
                 id,
                 attempt,
@@ -357,13 +357,13 @@ impl Core {
                 within_ms: u64::MAX,
                 repairs: None,
             };
-            self.send_to_runner(&nonce, Message::Start(start));
+            self.send_to_delegate(&nonce, Message::Start(start));
         } else {
-            self.send_to_runner(&nonce, Message::Check { id, attempt });
+            self.send_to_delegate(&nonce, Message::Check { id, attempt });
         }
     }
 
-    fn send_to_runner(&mut self, nonce: &str, message: Message) {
+    fn send_to_delegate(&mut self, nonce: &str, message: Message) {
         if let Some((process, _)) = any_pod::ticket(nonce) {
             let to = Some(process.to_owned());
             self.actions.push(Action::Send(Envelope { to, message }));

@@ -12,7 +12,7 @@ use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 
-use super::runner_selection::Offer;
+use super::delegate_selection::Offer;
 use super::timers::pause_after;
 use super::{Action, CallRequest, Core, EngineUpdate, Kind, OpId, StepContext, WakeKey};
 use crate::any_pod;
@@ -42,8 +42,8 @@ struct Claim {
     attempt: Attempt,
     /// Latest time at which the attempt may be called. Later, its deadline may have passed by another agent's clock.
     call_until: Timestamp,
-    /// Runner that is to make the call. `None`: the leader makes it.
-    runner: Option<Box<Offer>>,
+    /// Delegate that is to make the call. `None`: the leader makes it.
+    delegate: Option<Box<Offer>>,
 }
 
 /// Claims that are not stored yet.
@@ -69,12 +69,12 @@ impl Core {
         id: String,
         number: u32,
         timeout: Duration,
-        runner: Option<Offer>,
+        delegate: Option<Offer>,
         now: Timestamp,
     ) -> Option<String> {
         self.last_nonce += 1;
         let unique = format!("{}-{}", self.config.nonces, self.last_nonce);
-        let (member, nonce) = match runner.as_ref().map(|offer| &offer.answer) {
+        let (member, nonce) = match delegate.as_ref().map(|offer| &offer.answer) {
             Some(answer) => (
                 &answer.member,
                 any_pod::nonce(&answer.member.process, answer.ticket, &unique),
@@ -117,7 +117,7 @@ impl Core {
             id,
             attempt,
             call_until,
-            runner: runner.map(Box::new),
+            delegate: delegate.map(Box::new),
         };
         self.claims.next.push((claim, put));
         Some(nonce)
@@ -193,13 +193,13 @@ impl Core {
             id,
             attempt,
             call_until,
-            runner,
+            delegate,
         } = claim;
         let is_cancelled = self.is_cancelled(&key, &id);
         let rules = self.config.rules;
         // This process was paused for too long. Another attempt may have started, or has even finished the task.
         // Or the next leader has cancelled the run for a later tick, which needs no deadline to pass.
-        let is_late = (call_until <= now && rules.hold(Rule::CallBeforeDeadline))
+        let is_late = (call_until <= now && rules.enforce(Rule::CallBeforeDeadline))
             || (!context.may_claim && self.is_cancelled_by_later_ticks(&key))
             || matches!(&key, WakeKey::Startup(name) if self.is_obsolete(name, &id));
         let Some(run) = self
@@ -216,12 +216,12 @@ impl Core {
                 run.mark_uncertain();
                 self.record_not_started(id, attempt);
             }
-            Ok(()) => match runner {
-                Some(runner) => self.assign(&key, id, *runner, call_until, now),
+            Ok(()) => match delegate {
+                Some(delegate) => self.assign(&key, id, *delegate, call_until, now),
                 None => self.call(&key, &id, now),
             },
             Err(PutError::AlreadyDone(result)) => run.mark_refused(&result),
-            Err(_) if !rules.hold(Rule::ClaimFirst) => self.call(&key, &id, now),
+            Err(_) if !rules.enforce(Rule::ClaimFirst) => self.call(&key, &id, now),
             Err(_) => {
                 run.mark_uncertain();
                 self.record_not_started(id, attempt);
@@ -326,7 +326,7 @@ impl Core {
     pub(super) fn stop_claiming(&mut self) {
         self.claims_stopped = true;
         self.record_unsaved(None);
-        if self.config.rules.hold(Rule::RecordOnlyUncalled) {
+        if self.config.rules.enforce(Rule::RecordOnlyUncalled) {
             return;
         }
         // Only a simulator gets here. It breaks the rule on purpose, to show that the invariants need it.
@@ -342,7 +342,7 @@ impl Core {
 
     /// Records that an attempt was not started and never will be.
     fn record_not_started(&mut self, id: String, attempt: Attempt) {
-        if self.config.rules.hold(Rule::RecordUncalled) {
+        if self.config.rules.enforce(Rule::RecordUncalled) {
             self.actions.push(Action::RecordNotStarted { id, attempt });
         }
     }

@@ -53,6 +53,6 @@ impl Core {
         let is_leader_full = self.config.member.serves(workloads) && !self.has_command_slot();
         self.is_command(name)
             && self.waiting_for_pods.is_waiting(name)
-            && (is_leader_full || self.runner_pool.has_full_container(workloads))
+            && (is_leader_full || self.delegate_pool.has_full_container(workloads))
     }
 }

@@ -16,10 +16,10 @@ use crate::runs::saturating_add;
 /// Time for which the first discovery delays claims. Otherwise a new leader would take all due runs itself.
 const FIRST_ANSWERS: Duration = Duration::from_millis(100);
 
-/// Stands for the leader among the processes. It has no offer, but takes its turn like a runner.
+/// Stands for the leader among the processes. It has no offer, but takes its turn like a delegate.
 const LEADER: &str = "";
 
-/// A runner's last answer.
+/// A delegate's last answer.
 #[derive(Clone, Debug)]
 pub(super) struct Offer {
     pub(super) answer: Answer,
@@ -32,7 +32,7 @@ pub(super) struct Offer {
 #[derive(Debug)]
 pub(super) enum Placement<'a> {
     Leader,
-    Runner(&'a Offer),
+    Delegate(&'a Offer),
     /// No pod has capacity now, or answers may still arrive.
     Later,
     /// No pod may run the schedule.
@@ -75,12 +75,12 @@ impl Requirements<'_> {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct RunnerPool {
+pub(super) struct DelegatePool {
     /// Offers by the UID of their pod.
     offers: BTreeMap<String, Offer>,
     /// Times of the first and the last of the discoveries that followed each other without a gap.
     discoveries: Option<(Timestamp, Timestamp)>,
-    /// Processes of the open attempts on runners, by schedule.
+    /// Processes of the open attempts on delegates, by schedule.
     open: HashMap<Arc<str>, Vec<String>>,
     /// Number of these attempts, by process.
     calls: HashMap<String, usize>,
@@ -97,7 +97,7 @@ fn between(one: Timestamp, other: Timestamp) -> Duration {
     one.duration_since(other).unsigned_abs()
 }
 
-impl RunnerPool {
+impl DelegatePool {
     /// Returns whether a discovery is due, and counts it as made.
     pub(super) fn start_discovery_if_due(&mut self, now: Timestamp) -> bool {
         let first = match self.discoveries {
@@ -202,13 +202,13 @@ impl RunnerPool {
                 .filter(|offer| requirements.allow(&offer.answer.member))
                 .filter(|offer| !(requirements.needs_port && offer.answer.has_no_port))
         };
-        let runners = offers().filter_map(|offer| {
+        let delegates = offers().filter_map(|offer| {
             let member = &offer.answer.member;
             let calls = self.calls.get(&member.process).copied().unwrap_or_default();
             let rank = rank(offer.answer.is_failing, member, calls, &member.process);
             let has_capacity =
                 calls < requirements.limit && requirements.have_slot_in(&offer.answer);
-            has_capacity.then_some((rank, Placement::Runner(offer)))
+            has_capacity.then_some((rank, Placement::Delegate(offer)))
         });
         let leader_serves = requirements.allow(requirements.leader);
         let leader = match requirements.leader_calls {
@@ -218,7 +218,7 @@ impl RunnerPool {
             }
             _ => None,
         };
-        if let Some((_, best)) = runners.chain(leader).min_by_key(|(rank, _)| *rank) {
+        if let Some((_, best)) = delegates.chain(leader).min_by_key(|(rank, _)| *rank) {
             return best;
         }
 
@@ -231,7 +231,7 @@ impl RunnerPool {
         }
     }
 
-    /// Records that a runner, or else the leader, gets an attempt of a schedule.
+    /// Records that a delegate, or else the leader, gets an attempt of a schedule.
     pub(super) fn choose(&mut self, schedule: &Arc<str>, process: Option<&str>) {
         self.choices += 1;
         self.chosen
@@ -241,7 +241,7 @@ impl RunnerPool {
         }
     }
 
-    /// Replaces the open attempts of a schedule on runners. They include those that former leaders have claimed.
+    /// Replaces the open attempts of a schedule on delegates. They include those that former leaders have claimed.
     pub(super) fn set_open<'a>(
         &mut self,
         schedule: &Arc<str>,
@@ -269,7 +269,7 @@ impl RunnerPool {
         counts
     }
 
-    /// Returns whether a runner that may run a schedule with these `workloads` has no room for another command.
+    /// Returns whether a delegate that may run a schedule with these `workloads` has no room for another command.
     pub(super) fn has_full_container(&self, workloads: &[String]) -> bool {
         self.offers.values().any(|Offer { answer, .. }| {
             answer.member.serves(workloads) && !has_free(answer.command_slots, 0)
@@ -287,7 +287,7 @@ impl RunnerPool {
         answers.peek().is_some() && answers.all(|answer| answer.has_no_port)
     }
 
-    /// Returns whether an attempt is open on a runner.
+    /// Returns whether an attempt is open on a delegate.
     pub(super) fn has_open(&self) -> bool {
         !self.open.is_empty()
     }
@@ -312,13 +312,13 @@ mod tests {
             ..Member::default()
         };
         let now = Timestamp::UNIX_EPOCH + FIRST_ANSWERS;
-        let mut runner_pool = RunnerPool::default();
-        runner_pool.start_discovery_if_due(Timestamp::UNIX_EPOCH);
+        let mut delegate_pool = DelegatePool::default();
+        delegate_pool.start_discovery_if_due(Timestamp::UNIX_EPOCH);
         let member = Member {
             process: "other".into(),
             ..leader.clone()
         };
-        runner_pool.add(
+        delegate_pool.add(
             Answer {
                 member,
                 discovery_at: now,
@@ -329,7 +329,7 @@ mod tests {
             },
             now,
         );
-        runner_pool.choose(&"a".into(), Some("other"));
+        delegate_pool.choose(&"a".into(), Some("other"));
         let requirements = Requirements {
             revisions: None,
             needs_port: true,
@@ -342,13 +342,13 @@ mod tests {
             leader_calls: Some(0),
         };
         assert!(matches!(
-            runner_pool.place(requirements, now),
+            delegate_pool.place(requirements, now),
             Placement::Leader
         ));
-        runner_pool.is_leader_failing = true;
+        delegate_pool.is_leader_failing = true;
         assert!(matches!(
-            runner_pool.place(requirements, now),
-            Placement::Runner(_)
+            delegate_pool.place(requirements, now),
+            Placement::Delegate(_)
         ));
     }
 
@@ -362,10 +362,10 @@ mod tests {
             (7_000, 7_100),
             (4_000, 4_100),
         ] {
-            let mut runner_pool = RunnerPool::default();
-            runner_pool.start_discovery_if_due(at(5_000));
-            runner_pool.start_discovery_if_due(at(now));
-            assert_eq!(runner_pool.wake(at(now)), Some(at(wake)), "{now}");
+            let mut delegate_pool = DelegatePool::default();
+            delegate_pool.start_discovery_if_due(at(5_000));
+            delegate_pool.start_discovery_if_due(at(now));
+            assert_eq!(delegate_pool.wake(at(now)), Some(at(wake)), "{now}");
         }
     }
 }

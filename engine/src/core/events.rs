@@ -57,7 +57,7 @@ pub enum Event {
     },
     /// A call has succeeded, and the core records that. See [`CallRequest::is_saved_with_state`].
     CallSucceeded(Box<Success>),
-    /// A runner has sent a message.
+    /// A delegate has sent a message.
     Message(Box<Message>),
     /// The term has ended or is about to end. The core makes no more claims. Attempts whose claims are already stored
     /// are still called, because no other agent will do it.
@@ -111,7 +111,7 @@ pub enum Action {
     },
     /// Records a success by nonce, because no saved state will do it.
     RecordSuccess(Box<Success>),
-    /// Sends a message to runners. It may be lost.
+    /// Sends a message to delegates. It may be lost.
     Send(Envelope),
     /// Notifies the agent of a change.
     Notify(EngineUpdate),
@@ -130,7 +130,7 @@ pub struct Success {
 
 impl CallRequest {
     /// Returns whether the saved state of a schedule records this result of the call (PROTOCOL 6). Only the leader
-    /// saves states, so the results of runners need a write of their own.
+    /// saves states, so the results of delegates need a write of their own.
     #[must_use]
     pub fn is_saved_with_state(&self, result: OutcomeKind) -> bool {
         let is_leaders_call = any_pod::ticket(&self.attempt.nonce).is_none();
@@ -159,7 +159,7 @@ pub enum EngineUpdate {
         /// Number of the attempt.
         attempt: u32,
     },
-    /// A runner is asked to start an attempt.
+    /// A delegate is asked to start an attempt.
     Assigned {
         /// Id of the run.
         id: String,

@@ -1,4 +1,4 @@
-//! Polls the ledger for the results of attempts that other agents make. A former leader or a runner records its result
+//! Polls the ledger for the results of attempts that other agents make. A former leader or a delegate records its result
 //! there, and this leader may get no message about it.
 
 use std::collections::BTreeMap;
@@ -80,7 +80,7 @@ impl Core {
         if let Some(record) = record
             && !is_confirmed
             && let Some(result) = deciding_result(record)
-            && self.config.rules.hold(Rule::ConfirmReads)
+            && self.config.rules.enforce(Rule::ConfirmReads)
         {
             self.confirm(record, result, reading.started);
             return;

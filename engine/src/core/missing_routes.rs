@@ -64,7 +64,7 @@ impl Core {
             let serves = schedule.workloads.contains(name)
                 || (schedule.workloads.is_empty() && workload.elect);
             serves
-                && !self.runner_pool.has_no_port(name)
+                && !self.delegate_pool.has_no_port(name)
                 && asked.iter().all(|callee| callee.workload != **name)
         });
         workloads.map(|(name, _)| name.as_str()).collect()
@@ -101,7 +101,7 @@ impl Core {
             return;
         };
         let lacking: Vec<_> = run.lacking_route().cloned().collect();
-        if lacking.is_empty() || !self.config.rules.hold(Rule::RememberMissingRoute) {
+        if lacking.is_empty() || !self.config.rules.enforce(Rule::RememberMissingRoute) {
             return;
         }
 

@@ -111,7 +111,7 @@ impl Core {
     }
 
     fn record_success(&mut self, success: Box<Success>) {
-        if self.config.rules.hold(Rule::RecordUnsaved) {
+        if self.config.rules.enforce(Rule::RecordUnsaved) {
             self.actions.push(Action::RecordSuccess(success));
         }
     }

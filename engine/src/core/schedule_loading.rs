@@ -80,7 +80,7 @@ impl Core {
         let rules = self.config.rules;
         self.has_any_pod_schedules = file.schedules.iter().any(Schedule::is_spread);
         self.concurrency.is_shared =
-            has_several(&file.schedules) && rules.hold(Rule::ReserveCapacity);
+            has_several(&file.schedules) && rules.enforce(Rule::ReserveCapacity);
 
         let mut stored = StoredSchedules::read(context);
         let wanted: BTreeSet<&str> = file
@@ -103,8 +103,8 @@ impl Core {
                     active.keep(settings);
                     Ok(())
                 }
-                Some(_) if !rules.hold(Rule::EditAtOnce) => Ok(()),
-                Some(active) if rules.hold(Rule::EditInPlace) => timetables
+                Some(_) if !rules.enforce(Rule::EditAtOnce) => Ok(()),
+                Some(active) if rules.enforce(Rule::EditInPlace) => timetables
                     .of(schedule)
                     .map(|timetable| active.update_with(settings, timetable, context.now)),
                 _ => {

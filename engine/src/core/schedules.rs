@@ -35,7 +35,7 @@ impl Core {
         if needs_another_step {
             return self.step_schedule(name, now);
         }
-        // The capacity on runners is free only now. Otherwise this schedule would overtake those that wait.
+        // The capacity on delegates is free only now. Otherwise this schedule would overtake those that wait.
         self.count_open_attempts(name, now);
         self.count_own_calls(name);
         self.after_step(name, now);
@@ -76,7 +76,7 @@ impl Core {
                 }
                 schedule::Action::Cancel(id) => self.cancel(name, id, now),
                 schedule::Action::DeleteRecord(id)
-                    if self.config.rules.hold(Rule::SaveStateFirst) =>
+                    if self.config.rules.enforce(Rule::SaveStateFirst) =>
                 {
                     self.saves.add(name, Some(id));
                 }
@@ -179,9 +179,9 @@ impl Core {
         };
         let claimed = run.origin().map_or(Timestamp::MIN, |(at, _)| at);
 
-        let is_on_runner = any_pod::ticket(&attempt.nonce).is_some();
-        let leader_may_cancel = if is_on_runner {
-            self.cancel_on_runner(&id, &attempt, claimed, now)
+        let is_on_delegate = any_pod::ticket(&attempt.nonce).is_some();
+        let leader_may_cancel = if is_on_delegate {
+            self.cancel_on_delegate(&id, &attempt, claimed, now)
         } else {
             true
         };

@@ -1,12 +1,12 @@
 //! Tests of the core over several terms. The test decides when the ledger acknowledges writes.
 
 mod commands;
+mod delegates;
 mod edits;
 mod fixtures;
 mod long_jobs;
 mod missing_routes;
 mod other_leaders;
-mod runners;
 mod startups;
 mod writes;
 

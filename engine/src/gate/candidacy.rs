@@ -31,7 +31,7 @@ impl StartupGate {
         }
 
         // Only the simulator removes this rule, to show what fails if a pod leads without work.
-        let leads_without_work = !self.rules.hold(Rule::LeadToWork);
+        let leads_without_work = !self.rules.enforce(Rule::LeadToWork);
         let leads_for_schedules = (self.open && runs_schedules) || leads_without_work;
         let mut candidacy = if leads_for_schedules {
             if self.is_reserve {

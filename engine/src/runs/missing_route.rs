@@ -58,7 +58,7 @@ pub fn leave_to_other_workloads(
 ) {
     if outcome.reason == NOT_IN_THIS_VERSION
         && file.has_other_workloads(workload)
-        && rules.hold(Rule::TryOtherWorkloads)
+        && rules.enforce(Rule::TryOtherWorkloads)
     {
         outcome.kind = OutcomeKind::NotStarted;
     }

@@ -73,7 +73,7 @@ impl Run {
             AttemptStage::Claiming | AttemptStage::Started { here: true } => NextStep::InFlight,
             // Another agent makes the call, and may be alive. A second attempt could overlap with it.
             AttemptStage::Started { here: false }
-                if now < attempt.deadline && self.rules.hold(Rule::Deadline) =>
+                if now < attempt.deadline && self.rules.enforce(Rule::Deadline) =>
             {
                 NextStep::Wait(attempt.deadline)
             }
@@ -154,7 +154,7 @@ impl Run {
     /// Returns how many interrupted attempts use up no retry.
     fn free_interrupts(&self, policy: &Policy) -> u32 {
         match policy.on_interrupt {
-            OnInterrupt::Retry if self.rules.hold(Rule::RetryInterrupted) => MAX_INTERRUPTS,
+            OnInterrupt::Retry if self.rules.enforce(Rule::RetryInterrupted) => MAX_INTERRUPTS,
             OnInterrupt::Retry | OnInterrupt::Fail => 0,
         }
     }

@@ -42,8 +42,8 @@ impl Run {
         let round = self.round.as_ref().filter(|_| !self.is_sealed);
         let had_round = round.is_some_and(|round| round.pod_created >= pod_created);
         let is_new_pod = failed_at < pod_created && !had_round;
-        self.rules.hold(Rule::RoundForNewPod)
-            && (is_new_pod || !self.rules.hold(Rule::RoundOnlyForNewPod))
+        self.rules.enforce(Rule::RoundForNewPod)
+            && (is_new_pod || !self.rules.enforce(Rule::RoundOnlyForNewPod))
     }
 
     /// Makes the next attempt the first of a round. Its number counts on, so that the app sees it as a new attempt.

@@ -56,7 +56,7 @@ impl ActiveSchedule {
     /// acted since.
     fn runs_as_latest(&self, tick: Timestamp, now: Timestamp) -> bool {
         let is_proven = self.complete_since.is_some_and(|since| since < tick)
-            || !self.rules.hold(Rule::LatestNeedsIntactMasters);
+            || !self.rules.enforce(Rule::LatestNeedsIntactMasters);
         let has_successor = || {
             let next = self.timetable.next_after(tick);
             next.is_some_and(|next| self.is_due(next, now))
@@ -68,7 +68,7 @@ impl ActiveSchedule {
     }
 
     fn is_due(&self, tick: Timestamp, now: Timestamp) -> bool {
-        let ahead = if self.rules.hold(Rule::NotBeforeDue) {
+        let ahead = if self.rules.enforce(Rule::NotBeforeDue) {
             Duration::ZERO
         } else {
             LOOKAHEAD
@@ -105,7 +105,7 @@ impl ActiveSchedule {
             } else {
                 let is_too_old = age > window
                     && !self.runs_as_latest(tick, now)
-                    && self.rules.hold(Rule::CatchUpWindow);
+                    && self.rules.enforce(Rule::CatchUpWindow);
                 if is_too_old || max_late_ticks == 0 {
                     self.miss_due_tick(tick, &mut missed, max_late_ticks, now);
                 } else {
@@ -209,8 +209,8 @@ impl ActiveSchedule {
             let is_late = self.max_wait().is_some_and(|max_wait| age > max_wait)
                 && !self.runs_as_latest(tick, now);
             let is_accepted =
-                self.state.accepted.contains(&tick) && self.rules.hold(Rule::StaysAccepted);
-            if is_late && !is_accepted && self.rules.hold(Rule::CatchUpWindow) {
+                self.state.accepted.contains(&tick) && self.rules.enforce(Rule::StaysAccepted);
+            if is_late && !is_accepted && self.rules.enforce(Rule::CatchUpWindow) {
                 self.state.miss(1, tick);
                 self.list_unattempted_tick(tick, now);
                 self.unsaved = true;

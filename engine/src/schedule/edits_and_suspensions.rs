@@ -23,7 +23,7 @@ impl ActiveSchedule {
         let has_new_rule = self.state.rule != rule;
         let has_new_times = has_new_rule && !self.is_same_except_for_days(&self.state.rule);
         let was_running = !self.state.suspended && !stops.any();
-        if self.rules.hold(Rule::NotBeforeEffective) {
+        if self.rules.enforce(Rule::NotBeforeEffective) {
             let starts_again = ends_stop || has_new_times || self.state.suspended != suspended;
             if was_running && !has_new_times && (suspended || has_new_rule) {
                 if suspended {

@@ -133,7 +133,7 @@ impl ActiveSchedule {
     }
 
     fn list(&mut self, new: FailedTickRange) {
-        if !self.rules.hold(Rule::ListFailedTicks) {
+        if !self.rules.enforce(Rule::ListFailedTicks) {
             return;
         }
         let failed_ticks = self.state.failed_ticks.get_or_insert_default();
@@ -263,7 +263,7 @@ impl ActiveSchedule {
     /// Returns whether the request with this id runs only failed ticks.
     pub(super) fn is_repair(&self, id: &str) -> bool {
         self.schedule.repairs.iter().any(|repair| repair.id == id)
-            && self.rules.hold(Rule::RepairOnlyFailed)
+            && self.rules.enforce(Rule::RepairOnlyFailed)
     }
 
     /// Returns the first failed tick after `time`.

@@ -116,7 +116,7 @@ impl ActiveSchedule {
     }
 
     fn allows_concurrent_ticks(&self) -> bool {
-        self.schedule.overlap == Overlap::AllowAll || !self.rules.hold(Rule::NoOverlap)
+        self.schedule.overlap == Overlap::AllowAll || !self.rules.enforce(Rule::NoOverlap)
     }
 
     /// Returns whether the run may claim an attempt. Ticks run one after another, unless the schedule allows concurrent

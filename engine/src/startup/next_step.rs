@@ -97,7 +97,7 @@ impl StartupPlan {
         }
 
         let is_new_pod = task.has_rounds() && own.allows_round_for(pod.created);
-        let delegation = if self.rules.hold(Rule::RememberMissingRoute) {
+        let delegation = if self.rules.enforce(Rule::RememberMissingRoute) {
             task.delegation(runs, pod.workload, now)
         } else {
             None
@@ -131,7 +131,7 @@ impl StartupPlan {
             return Some(TaskStep::BlockedBy(stopped));
         }
         match task.open_runs_of_others(runs, now).next() {
-            Some(open) if self.rules.hold(Rule::OneRevisionAtATime) => {
+            Some(open) if self.rules.enforce(Rule::OneRevisionAtATime) => {
                 Some(TaskStep::WaitFor(open))
             }
             _ => Some(due),
@@ -149,8 +149,8 @@ impl StartupPlan {
             task.runs_of_others(runs)
                 .any(|run| run.is_done() && run.revision_number(owner) > own_number)
         });
-        (by_file && self.rules.hold(Rule::NewerRevisionInFile))
-            || (by_ledger && self.rules.hold(Rule::NewerRevisionInLedger))
+        (by_file && self.rules.enforce(Rule::NewerRevisionInFile))
+            || (by_ledger && self.rules.enforce(Rule::NewerRevisionInLedger))
     }
 }
 

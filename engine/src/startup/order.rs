@@ -17,7 +17,7 @@ impl StartupPlan {
             .filter(|other| task.startup.after.contains(&other.startup.name))
             .all(|dependency| done.contains(&dependency.id()));
         task.startup.unusable.is_none()
-            && (are_dependencies_done || !self.rules.hold(Rule::TaskOrder))
+            && (are_dependencies_done || !self.rules.enforce(Rule::TaskOrder))
     }
 }
 

@@ -212,7 +212,7 @@ pub(super) fn requeue_for(status: &CabloyClusterStatus, now: Timestamp) -> Reque
 mod tests {
     use cabloy_plan::ClusterRef;
 
-    use super::status::Hold;
+    use super::status::NotReconciled;
     use super::*;
 
     fn requeue_interval(status: &CabloyClusterStatus, now: Timestamp) -> Duration {
@@ -242,12 +242,12 @@ mod tests {
     #[test]
     fn corrections_outside_of_the_resource_are_noticed_within_a_minute() {
         let identity = ClusterRef::default();
-        let held = |hold| {
+        let held = |why| {
             let now = Timestamp::now();
-            status::not_reconciled(&identity, hold, "Reason", "message", None, now).0
+            status::not_reconciled(&identity, why, "Reason", "message", None, now).0
         };
         assert_eq!(
-            requeue_interval(&held(Hold::Malformed), Timestamp::now()),
+            requeue_interval(&held(NotReconciled::Malformed), Timestamp::now()),
             STALLED_REQUEUE
         );
         assert_eq!(

@@ -56,7 +56,7 @@ pub enum Outcome<'a> {
 
 /// Reason why a resource is not reconciled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub enum NotReconciled {
     /// An annotation pauses the reconciliation.
     Paused,
     /// The resource does not match the schema.
@@ -438,7 +438,7 @@ pub fn with_current_schedules(
 #[must_use]
 pub fn not_reconciled(
     identity: &ClusterRef,
-    hold: Hold,
+    why: NotReconciled,
     reason: &str,
     message: &str,
     before: Option<&CabloyClusterStatus>,
@@ -452,15 +452,17 @@ pub fn not_reconciled(
             .any(|old| old.type_ == type_ && old.status == ConditionStatus::True)
     };
     let is_edited = status.observed_generation != Some(identity.generation);
-    let (ready, summary) = match hold {
+    let (ready, summary) = match why {
         // A pause does not change `Ready`, but an edit that is not applied does.
-        Hold::Paused if !is_edited && is_true("Ready") => (ConditionStatus::True, None),
-        Hold::Paused | Hold::Malformed => (ConditionStatus::False, Some("Stalled")),
-        Hold::Failed => (ConditionStatus::False, Some("Reconciling")),
+        NotReconciled::Paused if !is_edited && is_true("Ready") => (ConditionStatus::True, None),
+        NotReconciled::Paused | NotReconciled::Malformed => {
+            (ConditionStatus::False, Some("Stalled"))
+        }
+        NotReconciled::Failed => (ConditionStatus::False, Some("Reconciling")),
     };
     let mut drafts = vec![draft("Ready", ready, reason, message)];
     drafts.extend(summary.map(|type_| draft(type_, ConditionStatus::True, reason, message)));
-    if hold == Hold::Malformed {
+    if why == NotReconciled::Malformed {
         drafts.push(draft(
             ConditionType::Accepted.as_str(),
             ConditionStatus::False,
@@ -475,7 +477,7 @@ pub fn not_reconciled(
             type_: "Ready",
             reason: reason.to_owned(),
             message: message.to_owned(),
-            is_warning: matches!(hold, Hold::Malformed | Hold::Failed),
+            is_warning: matches!(why, NotReconciled::Malformed | NotReconciled::Failed),
         });
     replace_conditions(&mut status, drafts, before, identity, now);
     (status, change.into_iter().collect())

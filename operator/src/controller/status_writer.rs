@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::context::Context;
 use super::events::{self, FailureEvent, ReportedFailures, change_event};
 use super::requeue::{Requeue, requeue_for};
-use super::status::{self, ConditionChange, Hold};
+use super::status::{self, ConditionChange, NotReconciled};
 use super::{Error, apply, dereference, status_log};
 use crate::api_error::describe;
 use crate::serialized::Serialized;
@@ -50,7 +50,7 @@ pub(super) async fn failure(
     let reported = not_reconciled(
         resource,
         identity,
-        Hold::Failed,
+        NotReconciled::Failed,
         error.reason(),
         &message,
         context,
@@ -183,7 +183,7 @@ pub(super) async fn publish_job_events(
 pub(super) async fn not_reconciled(
     resource: &StoredCluster,
     identity: &ClusterRef,
-    hold: Hold,
+    why: NotReconciled,
     reason: &str,
     message: &str,
     context: &Context,
@@ -196,7 +196,7 @@ pub(super) async fn not_reconciled(
         .as_ref()
         .map(|before| status::with_current_schedules(identity, &observed, before, now));
     let (status, changes) =
-        status::not_reconciled(identity, hold, reason, message, current.as_ref(), now);
+        status::not_reconciled(identity, why, reason, message, current.as_ref(), now);
     publish_failures(identity, before.as_ref(), &status, context).await;
     write_status(identity, status, changes, before, context).await
 }

@@ -155,7 +155,8 @@ pub(super) fn boot_file(validated: &ValidatedCluster) -> BootFile {
             .map(|index| format!("{APP_CONFIG_DIR}/{index}"))
             .collect(),
         config_merge: validated.config_merge,
-        guards_startups: validated.app.framework == Framework::Cabloy4 && validated.guard.is_some(),
+        repeats_failed_startups: validated.app.framework == Framework::Cabloy4
+            && validated.guard.is_some(),
         adoption: None,
         default_role: default_role(validated),
         takes_over: validated

@@ -75,8 +75,8 @@ impl Node {
             reading: known,
             last_anomaly,
         } = &mut self.clock;
-        let kept_pace =
-            known.is_none_or(|earlier| earlier.agrees(&reading)) || !rules.hold(Rule::ClockCheck);
+        let kept_pace = known.is_none_or(|earlier| earlier.agrees(&reading))
+            || !rules.enforce(Rule::ClockCheck);
         if !kept_pace {
             (self.lease, *last_anomaly) = (None, Some(reading.at));
         }
@@ -105,7 +105,7 @@ impl Core {
             .map(|reading| reading.low)
             .collect();
         known.sort_unstable();
-        let rank = if self.rules.hold(Rule::MedianTime) {
+        let rank = if self.rules.enforce(Rule::MedianTime) {
             self.majority()
         } else {
             1

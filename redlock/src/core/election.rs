@@ -157,7 +157,8 @@ impl Core {
 
     pub(super) fn set_candidacy(&mut self, candidacy: Candidacy) {
         let before = mem::replace(&mut self.candidacy, candidacy);
-        // Repeating the same value must not shorten a backoff.
+        // The agent may set the same candidacy again after a failed campaign. If that ended the backoff, two rivals
+        // would collide again at once.
         if before.is_candidate() != candidacy.is_candidate() {
             self.is_backing_off = false;
             if !candidacy.is_candidate() {
@@ -218,7 +219,7 @@ impl Core {
                 .iter()
                 .filter_map(|node| node.foreign_lock.as_ref())
         };
-        if !self.rules.hold(Rule::WaitForMajority) {
+        if !self.rules.enforce(Rule::WaitForMajority) {
             let longest = locks()
                 .filter(|lock| lock.until > self.now)
                 .max_by_key(|lock| lock.until);
@@ -307,7 +308,8 @@ impl Core {
                     .is_some_and(|seen| seen.owner == *owner)
             });
             let min_delay = if held { RELEASE_SETTLE } else { Duration::ZERO };
-            // The agent that released the lock is a listener too.
+            // The agent that released the lock is a listener too. So with two listeners, only this one waits for the
+            // lock, and it needs no delay against a rival.
             let spread = (WAITER_STAGGER * listeners.saturating_sub(2)).min(self.timing.ttl / 10);
             self.is_backing_off = !(min_delay + spread).is_zero();
             if self.is_backing_off {
@@ -340,7 +342,7 @@ impl Core {
         let token = time_token.unwrap_or(self.highest_token + 1);
         // No token is proposed twice. Otherwise a grant of the earlier campaign, which was already released, could
         // count for the later one.
-        if self.rules.hold(Rule::FreshToken) {
+        if self.rules.enforce(Rule::FreshToken) {
             self.highest_token = token;
         }
         (
@@ -401,7 +403,7 @@ impl Core {
                         self.nodes[id].lease = lease;
                         campaign.granted.insert(id, reply.incarnation);
                         if let Stage::Reading(round) = &mut campaign.stage
-                            && !self.rules.hold(Rule::LateGrant)
+                            && !self.rules.enforce(Rule::LateGrant)
                         {
                             round.done.insert(id);
                         }
@@ -455,12 +457,12 @@ impl Core {
     /// Returns the time until which this agent's lock counts on a node that has just replied, or `None` if the clocks
     /// did not keep pace.
     fn lease_from(&self, id: NodeId, sent: Instant) -> Option<Instant> {
-        let from = if self.rules.hold(Rule::LeaseFromSending) {
+        let from = if self.rules.enforce(Rule::LeaseFromSending) {
             sent
         } else {
             self.now
         };
-        let validity = if self.rules.hold(Rule::Drift) {
+        let validity = if self.rules.enforce(Rule::Drift) {
             self.timing.validity()
         } else {
             self.timing.ttl
@@ -483,7 +485,7 @@ impl Core {
             }
             return;
         }
-        if !self.rules.hold(Rule::ReadRound) {
+        if !self.rules.enforce(Rule::ReadRound) {
             return self.start_term(Records::new(), &BTreeSet::new());
         }
 
@@ -561,7 +563,7 @@ impl Core {
                 )
             })
             .collect();
-        if records.is_empty() || !self.rules.hold(Rule::WriteBack) {
+        if records.is_empty() || !self.rules.enforce(Rule::WriteBack) {
             return self.start_term(records, &BTreeSet::new());
         }
 
@@ -658,7 +660,7 @@ impl Core {
         let publish = campaign.possible_holders.len() >= self.majority();
         for node in campaign.possible_holders {
             self.nodes[node].lease = None;
-            if self.rules.hold(Rule::ReleasePartial) {
+            if self.rules.enforce(Rule::ReleasePartial) {
                 let owner = campaign.owner.clone();
                 self.send(node, Request::Release { owner, publish }, Purpose::Release);
             }
@@ -741,7 +743,7 @@ impl Core {
     /// time in the past if no majority does.
     fn held_until(&self) -> Instant {
         let leases = self.nodes.iter().filter_map(|node| node.lease);
-        if !self.rules.hold(Rule::LeaseMajority) {
+        if !self.rules.enforce(Rule::LeaseMajority) {
             let mut held: Vec<_> = leases.filter(|until| *until > self.now).collect();
             held.sort_unstable_by(|a, b| b.cmp(a));
             return held.get(held.len() / 2).copied().unwrap_or_default();
@@ -841,7 +843,8 @@ impl Core {
         let token = if !self.is_outbid_on(id, term_token) {
             term_token
         } else if node.foreign_lock.is_some() {
-            // The node would refuse, and each refusal would use up a token.
+            // Another candidate still has its lock on this node, so the node would refuse a higher token too. Asking
+            // at each renewal would use up a token each time.
             return;
         } else {
             self.propose().0

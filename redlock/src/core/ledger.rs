@@ -115,7 +115,7 @@ impl Acks {
     }
 
     fn count(&self, nodes: &[Node], rules: Rules) -> usize {
-        if !rules.hold(Rule::IgnoreOldIncarnations) {
+        if !rules.enforce(Rule::IgnoreOldIncarnations) {
             return self.0.len();
         }
         nodes
@@ -189,7 +189,7 @@ impl Core {
             .filter_map(|id| Some((id, self.writing.insert(id.clone(), op)?)))
             .filter(|(_, earlier)| *earlier != op)
             .collect();
-        if !self.rules.hold(Rule::OneWrite) {
+        if !self.rules.enforce(Rule::OneWrite) {
             return;
         }
 
@@ -306,7 +306,7 @@ impl Core {
         let deadline = self.now + self.timing.ledger_timeout();
         // M4: a closed ledger counts only for the read that carries it to the next set. Each other read also requests
         // `NEXT`, to recognize such a node.
-        let skips_closed = op != TRANSFER && self.rules.hold(Rule::IgnoreClosedReads);
+        let skips_closed = op != TRANSFER && self.rules.enforce(Rule::IgnoreClosedReads);
         let next = skips_closed.then(|| NEXT.to_owned());
         let read = RecordRead {
             ids: ids.map(|ids| ids.into_iter().chain(next).collect()),
@@ -605,7 +605,7 @@ impl Core {
         match self.operations.get_mut(&op) {
             Some(Operation::Put(items)) => {
                 let mut stored = Vec::new();
-                let needed = if self.rules.hold(Rule::ClaimMajority) {
+                let needed = if self.rules.enforce(Rule::ClaimMajority) {
                     majority
                 } else {
                     1
@@ -636,7 +636,7 @@ impl Core {
             }
             Some(Operation::Finish(finish)) => {
                 if finish.acks.count(&self.nodes, self.rules) >= majority {
-                    if finish.first_round_acks.is_some() || !self.rules.hold(Rule::FinishTwice) {
+                    if finish.first_round_acks.is_some() || !self.rules.enforce(Rule::FinishTwice) {
                         return self.end_finish(op, Ok(()));
                     }
                     // PROTOCOL 6: the second round starts after the first majority, and goes to the same incarnations.

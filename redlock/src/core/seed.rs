@@ -150,7 +150,7 @@ impl Core {
             InitialState::Empty => !self.led_before && !self.saw_lock,
             InitialState::Awaited => false,
         };
-        let rest = if self.rules.hold(Rule::Quarantine) && !is_new {
+        let rest = if self.rules.enforce(Rule::Quarantine) && !is_new {
             self.longest_ttl
         } else {
             Duration::ZERO
@@ -344,7 +344,7 @@ impl Core {
     /// Reads the records of the intact nodes (PROTOCOL 7b). This must happen after the node was marked. The leader's
     /// own records are not enough: a later term may have started runs, and then this read fails.
     fn read_for_seed(&mut self, id: NodeId, incarnation: Incarnation) {
-        if !self.rules.hold(Rule::SeedFence) {
+        if !self.rules.enforce(Rule::SeedFence) {
             return self.send_seed(id, incarnation, Records::new());
         }
 
@@ -434,7 +434,7 @@ impl Core {
         let rules = self.rules;
         // A majority may acknowledge a write in flight later, perhaps with this node's acknowledgement from before its
         // loss. So the seed must contain the write.
-        let in_flight = if rules.hold(Rule::SeedInFlight) {
+        let in_flight = if rules.enforce(Rule::SeedInFlight) {
             self.in_flight()
         } else {
             Vec::new()
@@ -477,7 +477,7 @@ impl Core {
         match obstacle {
             _ if is_awaited
                 || (obstacle == Some(Obstacle::NeedsAllNodes)
-                    && self.rules.hold(Rule::BootstrapAll)) =>
+                    && self.rules.enforce(Rule::BootstrapAll)) =>
             {
                 // This agent must not seed: another one will carry the ledger here (M6), or an unreachable node may
                 // have data. Another agent may seed the nodes in the meantime, so this one queries them once per `ttl`.
@@ -587,7 +587,7 @@ impl Core {
         }
         if bootstrap.pending.is_empty() {
             match bootstrap.stage {
-                Stage::Marking if !rules.hold(Rule::BootstrapConfirm) => self.send_seeds(),
+                Stage::Marking if !rules.enforce(Rule::BootstrapConfirm) => self.send_seeds(),
                 Stage::Marking => self.confirm(),
                 Stage::Confirming => self.send_seeds(),
                 Stage::Seeding => self.end_bootstrap(),

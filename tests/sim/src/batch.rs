@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn all_invariants_hold_with_runners_in_each_profile() {
+    fn all_invariants_hold_with_delegates_in_each_profile() {
         let mut rules = RuleSets::with_engine();
         rules.spreads = true;
         assert_invariants_hold(PROFILES, rules);

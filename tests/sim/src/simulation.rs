@@ -228,8 +228,8 @@ pub struct Stats {
     pub calls: u64,
     /// Queries to apps about the calls of a former process.
     pub questions: u64,
-    /// Calls that runners have made.
-    pub calls_of_runners: u64,
+    /// Calls that delegates have made.
+    pub calls_of_delegates: u64,
     /// Starts that were lost after the last fault.
     pub lost_starts: u64,
     /// Injected events, in the order of [`EVENTS`].
@@ -251,7 +251,7 @@ impl Stats {
         self.claims += other.claims;
         self.results += other.results;
         self.questions += other.questions;
-        self.calls_of_runners += other.calls_of_runners;
+        self.calls_of_delegates += other.calls_of_delegates;
         self.lost_starts += other.lost_starts;
         self.losses += other.losses;
         self.engine_steps += other.engine_steps;

@@ -15,11 +15,11 @@ const DELIVERY: i64 = 10;
 #[derive(Deserialize)]
 struct Message {
     text: String,
-    items: Vec<Item>,
+    items: Vec<AlertEntry>,
 }
 
 #[derive(Deserialize)]
-struct Item {
+struct AlertEntry {
     name: String,
     state: String,
 }
@@ -35,7 +35,7 @@ pub fn check(calls: &[Call], steps: &[Step]) -> Result<(), String> {
         let second = call.at / 1_000;
 
         // A recovery comes five minutes after its alert has ended, during any step.
-        let is_expected = |item: &Item| match item.state.as_str() {
+        let is_expected = |item: &AlertEntry| match item.state.as_str() {
             "Connected" => earlier.is_empty(),
             "Ok" => alerts.contains(&item.name),
             _ => false,

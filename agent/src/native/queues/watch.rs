@@ -57,13 +57,13 @@ impl QueueWatch {
 
 /// What the leader shows about the queues.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct QueueFindings {
+pub(crate) struct QueueOutput {
     /// `None` while the queues are unknown.
     pub counts: Option<Arc<[QueueCounts]>>,
     pub job_receipts: Vec<JobReceipt>,
 }
 
-impl QueueFindings {
+impl QueueOutput {
     /// Returns the jobs that keep stalling, by the path of their problem.
     pub(crate) fn stalling_jobs(&self) -> BTreeMap<String, StallingJob> {
         self.counts
@@ -100,14 +100,14 @@ pub(crate) struct WatchState {
 impl Duty for QueueWatch {
     const TASK: OptionalTask = OptionalTask::Queues;
     const INTERVAL: Duration = Duration::from_secs(10);
-    type Findings = QueueFindings;
+    type Output = QueueOutput;
     type TermState = WatchState;
 
     async fn round(
         &mut self,
         state: &mut Self::TermState,
         round: Round<'_>,
-    ) -> Report<QueueFindings> {
+    ) -> Report<QueueOutput> {
         let last_round_failed = std::mem::take(&mut state.last_round_failed);
         match poll(self, round.loaded, state, round.term.time()).await {
             Ok(report) => report,
@@ -135,7 +135,7 @@ async fn poll(
     loaded: &LoadedConfig,
     state: &mut WatchState,
     now: Timestamp,
-) -> Result<Report<QueueFindings>, CountError> {
+) -> Result<Report<QueueOutput>, CountError> {
     let framework = loaded.file.app.framework;
     let connections = &watch.connections;
     let mut store = QueueStore::open(connections, loaded).await?;
@@ -176,7 +176,7 @@ async fn poll(
     // The operator's receipts stay in the status, where `cabloy remove` reads its result.
     let stored = loaded.file.operator_state.job_receipts.iter().cloned();
     Ok(Report {
-        findings: QueueFindings {
+        output: QueueOutput {
             counts: Some(totals.into()),
             job_receipts: state.requests.receipts().chain(stored).collect(),
         },

@@ -109,7 +109,8 @@ impl OtherServer {
             }
         }
 
-        // A term writes to one server only. A promoted replica has the same token until then.
+        // Two addresses may be one server, but a promoted replica has the same token too. So write our token to the
+        // first: if the second shows it as well, skip that one.
         let hash = &mut results.hash;
         if has_same_token(hash, own, &mut connection).await? {
             hash.write_token(own, context.token).await?;

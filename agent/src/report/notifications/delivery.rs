@@ -27,7 +27,7 @@ use crate::election::Term;
 use crate::election::ledger::{Ledger, Put};
 use crate::log::OrLog as _;
 use crate::telemetry::metrics::SentMessages;
-use cabloy_engine::alerts::{Item, Kind, State, Subject};
+use cabloy_engine::alerts::{AlertEntry, Kind, State, Subject};
 use cabloy_engine::alerts::{NotificationLog, pending_alerts};
 
 /// Minimum interval between two messages to a receiver, and delay after its first error.
@@ -114,7 +114,7 @@ impl ReceiverState {
 }
 
 /// Removes the app's texts. Reason, status code, link and our own advice stay.
-fn remove_details(items: &mut [Item]) {
+fn remove_details(items: &mut [AlertEntry]) {
     for item in items {
         item.message = item.message.redacted("");
     }
@@ -122,7 +122,7 @@ fn remove_details(items: &mut [Item]) {
 
 /// Message that a receiver would get now.
 struct Draft {
-    items: Vec<Item>,
+    items: Vec<AlertEntry>,
     /// Whether the items contain more than a greeting.
     has_alerts: bool,
     /// Log that applies once the message is delivered.
@@ -295,12 +295,12 @@ impl Delivery {
         }
     }
 
-    fn greeting(&self, state: State) -> Item {
-        Item {
+    fn greeting(&self, state: State) -> AlertEntry {
+        AlertEntry {
             kind: Kind::Receiver,
             name: self.receiver.name.clone(),
             state,
-            ..Item::default()
+            ..AlertEntry::default()
         }
     }
 
@@ -351,7 +351,7 @@ impl Delivery {
         &mut self,
         dispatch: &Dispatch<'_>,
         destination: &Destination,
-        mut items: Vec<Item>,
+        mut items: Vec<AlertEntry>,
     ) -> bool {
         let name = &self.receiver.name;
         let mut sent = self.post(dispatch, destination, &items).await;
@@ -400,7 +400,7 @@ impl Delivery {
         &self,
         dispatch: &Dispatch<'_>,
         destination: &Destination,
-        items: &[Item],
+        items: &[AlertEntry],
     ) -> Result<(), PostError> {
         let Receiver { name, kind, .. } = &self.receiver;
         let style = self.style(dispatch);

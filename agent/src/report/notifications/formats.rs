@@ -13,7 +13,7 @@ use sha2::Sha256;
 
 use super::text::Style;
 use crate::app::signing::SigningKeys;
-use cabloy_engine::alerts::Item;
+use cabloy_engine::alerts::AlertEntry;
 
 /// Codes with which DingTalk refuses the content of a text.
 const DINGTALK_REFUSED_TEXT: std::ops::RangeInclusive<i64> = 430_101..=430_104;
@@ -66,7 +66,7 @@ pub(super) fn escape(kind: ReceiverType) -> fn(&str) -> String {
 pub(super) fn message(
     kind: ReceiverType,
     style: &Style<'_>,
-    items: &[Item],
+    items: &[AlertEntry],
     key: Option<&SecretString>,
     previous: Option<Timestamp>,
     now: Timestamp,

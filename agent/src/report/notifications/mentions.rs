@@ -3,12 +3,13 @@
 //! Some services take mentions as fields of the body, and others as markup in the text. This module does no I/O.
 
 use cabloy_crds::{enums::ReceiverType, schedule_state::Health};
-use cabloy_engine::alerts::{Item, State};
+use cabloy_engine::alerts::{AlertEntry, State};
 use serde_json::{Value, json};
 
 /// Adds `people` to the body of a message, unless it has only greetings and recoveries.
-pub(super) fn add(kind: ReceiverType, people: &[String], items: &[Item], body: &mut Value) {
-    let is_good = |item: &Item| matches!(item.state, State::Connected | State::Of(Health::Ok));
+pub(super) fn add(kind: ReceiverType, people: &[String], items: &[AlertEntry], body: &mut Value) {
+    let is_good =
+        |item: &AlertEntry| matches!(item.state, State::Connected | State::Of(Health::Ok));
     if people.is_empty() || items.iter().all(is_good) {
         return;
     }

@@ -15,7 +15,7 @@ use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
 use cabloy_crds::texts::{EN, Texts, ZH, fill};
 use jiff::Timestamp;
 
-use cabloy_engine::alerts::{Item, Kind, State};
+use cabloy_engine::alerts::{AlertEntry, Kind, State};
 
 /// Maximum size of a text in bytes. WeCom takes 2,048.
 const MAX_BYTES: usize = 2_000;
@@ -37,7 +37,7 @@ const MAX_COMMANDS: usize = 3;
 const MAX_RANGES: usize = 6;
 
 /// Subjects that have the same state and details.
-struct Line<'a> {
+struct EntryGroup<'a> {
     state: State,
     names: String,
     /// Text after the names.
@@ -47,7 +47,7 @@ struct Line<'a> {
     log: Option<String>,
     /// Page of that subject.
     link: Option<String>,
-    items: Vec<&'a Item>,
+    items: Vec<&'a AlertEntry>,
 }
 
 /// Settings of a text.
@@ -68,7 +68,7 @@ pub(super) struct Style<'a> {
 }
 
 /// Returns the page of a failed run, below the address of its app.
-fn run_link(mut url: url::Url, item: &Item) -> Option<String> {
+fn run_link(mut url: url::Url, item: &AlertEntry) -> Option<String> {
     url.path_segments_mut()
         .ok()?
         .push("runs")
@@ -81,12 +81,12 @@ fn run_link(mut url: url::Url, item: &Item) -> Option<String> {
 
 impl Style<'_> {
     /// Returns the text of a message. Users enter its start as the keyword of their robot.
-    pub(super) fn text(&self, items: &[Item]) -> String {
+    pub(super) fn text(&self, items: &[AlertEntry]) -> String {
         self.fit(items).0
     }
 
     /// Returns the text of a message, and the items that do not fit into it.
-    pub(super) fn fit<'a>(&self, items: &'a [Item]) -> (String, Vec<&'a Item>) {
+    pub(super) fn fit<'a>(&self, items: &'a [AlertEntry]) -> (String, Vec<&'a AlertEntry>) {
         let mut text = format!("[cabloy] {}", self.cluster);
         let lines = self.lines(items);
         if let Some(environment) = self.environment {
@@ -113,7 +113,7 @@ impl Style<'_> {
     }
 
     /// Returns the whole command of a line.
-    pub(super) fn command(&self, item: &Item) -> Option<String> {
+    pub(super) fn command(&self, item: &AlertEntry) -> Option<String> {
         let place = self.place()?;
         let suggested = item
             .message
@@ -127,7 +127,7 @@ impl Style<'_> {
     }
 
     /// Returns the page of the run that a line is about, or else that of its subject or of the app.
-    pub(super) fn link(&self, item: &Item) -> Option<String> {
+    pub(super) fn link(&self, item: &AlertEntry) -> Option<String> {
         let mut url = url::Url::parse(self.dashboard?).ok()?;
         let page = match item.kind {
             Kind::Schedule | Kind::Startup if item.is_failed_run() => return run_link(url, item),
@@ -161,9 +161,9 @@ impl Style<'_> {
     }
 
     /// Gives each schedule a line for all its shards, and merges lines that differ only in their names.
-    fn lines<'a>(&self, items: &'a [Item]) -> Vec<Line<'a>> {
+    fn lines<'a>(&self, items: &'a [AlertEntry]) -> Vec<EntryGroup<'a>> {
         let groups = items.chunk_by(|one, next| (one.kind, one.state) == (next.kind, next.state));
-        let mut lines: Vec<Line<'a>> = Vec::new();
+        let mut lines: Vec<EntryGroup<'a>> = Vec::new();
         for new in groups
             .flat_map(ScheduleView::all)
             .map(|schedule| self.line(&schedule))
@@ -172,7 +172,7 @@ impl Style<'_> {
                 lines.push(new);
                 continue;
             }
-            let can_merge = |line: &&mut Line<'a>| {
+            let can_merge = |line: &&mut EntryGroup<'a>| {
                 line.state == new.state
                     && line.rest == new.rest
                     && line.names.len() + new.names.len() < MAX_NAMES
@@ -190,8 +190,8 @@ impl Style<'_> {
         lines
     }
 
-    fn render(&self, line: &Line<'_>) -> String {
-        let Line {
+    fn render(&self, line: &EntryGroup<'_>) -> String {
+        let EntryGroup {
             state,
             names,
             rest,
@@ -222,7 +222,7 @@ impl Style<'_> {
         rows.join("\n  ")
     }
 
-    fn line<'a>(&self, schedule: &ScheduleView<'a, Item>) -> Line<'a> {
+    fn line<'a>(&self, schedule: &ScheduleView<'a, AlertEntry>) -> EntryGroup<'a> {
         let texts = self.texts();
         let mut item = schedule.worst.clone();
         let mut names = schedule.name.to_owned();
@@ -266,7 +266,7 @@ impl Style<'_> {
         let log = Remedy::RunLog {
             task: item.name.clone(),
         };
-        Line {
+        EntryGroup {
             state: item.state,
             names,
             rest: self.details(&item),
@@ -282,7 +282,7 @@ impl Style<'_> {
     }
 
     /// Returns a row for each command that helps. A problem has its own remedies, with English purposes.
-    fn commands(&self, item: &Item, place: &Place) -> Vec<String> {
+    fn commands(&self, item: &AlertEntry, place: &Place) -> Vec<String> {
         let Some(remedy) = &item.command else {
             return item.message.commands(place);
         };
@@ -302,8 +302,8 @@ impl Style<'_> {
     }
 
     /// Returns the text after the names: the tick, the attempts, the error, and other failed or missed ticks.
-    fn details(&self, item: &Item) -> String {
-        let Item {
+    fn details(&self, item: &AlertEntry) -> String {
+        let AlertEntry {
             kind,
             name: _,
             state,

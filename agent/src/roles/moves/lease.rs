@@ -26,7 +26,11 @@ redis.call('UNLINK', KEYS[2])";
 
 impl Mover {
     /// Takes the lease, or renews it once in a [`POLL_INTERVAL`]. Always renews it if `messages` are about to move.
-    pub(super) async fn hold_lease(&mut self, to: &OpenServer, messages: u64) -> Result<(), Error> {
+    pub(super) async fn acquire_lease(
+        &mut self,
+        to: &OpenServer,
+        messages: u64,
+    ) -> Result<(), Error> {
         if self.pod.is_outdated() {
             return Err(Error::Unable(WaitReason::Outdated));
         }
@@ -64,7 +68,7 @@ impl Mover {
     /// Fails if this agent has lost the lease. It is cheap enough to call before each step.
     pub(super) async fn renew_lease(&mut self) -> Result<(), Error> {
         let (to, _) = self.lease.clone().ok_or(Error::LeaseTaken)?;
-        self.hold_lease(&to, 0).await
+        self.acquire_lease(&to, 0).await
     }
 
     /// Collects the results of many steps, which may together outlast the lease.

@@ -69,7 +69,7 @@ impl Mover {
                     count += 1;
                 }
             }
-            self.hold_lease(to, count).await?;
+            self.acquire_lease(to, count).await?;
             if pinged.elapsed() >= POLL_INTERVAL {
                 // Servers close idle connections. The next message would be lost.
                 pinged = Instant::now();

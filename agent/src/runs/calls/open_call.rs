@@ -16,15 +16,15 @@ use tokio::sync::mpsc::error::SendError;
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
-use self::interrupted_or_outdated::Evaluation;
-use super::{CallRunner, FinishedCall, STARTUP, build_call, finish_startup, run_span};
+use self::interrupted_or_outdated::RunEffect;
+use super::{Caller, FinishedCall, STARTUP, build_call, finish_startup, run_span};
 use crate::app::{Call, CallResult};
 use crate::config::files::LoadedConfig;
 use crate::runs::targets::dispatch::dispatch;
 
 /// Call that is registered, and whose result is not recorded yet.
 pub(super) struct OpenCall {
-    runner: CallRunner,
+    caller: Caller,
     /// Configuration at the start of the call. Later edits do not apply to it.
     loaded: Arc<LoadedConfig>,
     /// ID of the run in the ledger.
@@ -41,12 +41,12 @@ pub(super) struct OpenCall {
 impl OpenCall {
     /// Registers the call, so that it can be cancelled from now on.
     pub(super) fn register(
-        runner: CallRunner,
+        caller: Caller,
         loaded: Arc<LoadedConfig>,
         request: CallRequest,
         token: u64,
     ) -> Self {
-        let runs = &runner.runs;
+        let runs = &caller.runs;
         runs.pod.metrics.calls.inc();
         let cancel = runs.register_call(&request, token);
 
@@ -59,34 +59,34 @@ impl OpenCall {
             call: build_call(runs, &loaded, request, Some(token)),
             cancel,
             loaded,
-            runner,
+            caller,
         }
     }
 
     /// Makes the call in a task of its own, records the result, and then reports it to the engine.
     pub(super) fn spawn(self) {
-        let tasks = self.runner.runs.call_tasks.clone();
+        let tasks = self.caller.runs.call_tasks.clone();
         let span = run_span(&self.id, &self.attempt);
 
         // Thousands of these tasks may wait at once. The async steps borrow `self`, because an `async fn` that took
         // it by value would keep a second copy in the task.
         let task = async move {
-            let started = self.runner.now();
+            let started = self.caller.now();
             let Some(result) = self.wait_for_result(started).await else {
                 return self.finish_unanswered(started);
             };
 
-            let evaluation = self.evaluate(result, started).await;
-            self.observe(&evaluation, started);
-            if self.saves_success && evaluation.outcome.kind == OutcomeKind::Done {
-                return self.pass_success_to_engine(evaluation.outcome);
+            let effect = self.evaluate(result, started).await;
+            self.observe(&effect, started);
+            if self.saves_success && effect.outcome.kind == OutcomeKind::Done {
+                return self.pass_success_to_engine(effect.outcome);
             }
 
             let is_recorded = self
-                .runner
-                .record_outcome(&self.id, &self.attempt, &evaluation.outcome)
+                .caller
+                .record_outcome(&self.id, &self.attempt, &effect.outcome)
                 .await;
-            self.finish(evaluation, is_recorded);
+            self.finish(effect, is_recorded);
         };
         tasks.spawn(task.instrument(span));
     }
@@ -95,15 +95,15 @@ impl OpenCall {
     async fn wait_for_result(&self, started: Timestamp) -> Option<CallResult> {
         let left = elapsed(started, self.attempt.deadline);
         tracing::debug!(?left, "call started");
-        let transports = self.runner.runs.transports(&self.loaded);
+        let transports = self.caller.runs.transports(&self.loaded);
         tokio::select! {
             biased;
             () = self.cancel.cancelled() => {
-                Some(CallResult::from_outcome(Outcome::cancelled(self.runner.now())))
+                Some(CallResult::from_outcome(Outcome::cancelled(self.caller.now())))
             }
             request = self.cancel_request() => Some(CallResult::from_outcome(Outcome {
                 message: request.message().into(),
-                ..Outcome::cancelled(self.runner.now())
+                ..Outcome::cancelled(self.caller.now())
             })),
             result = dispatch(&transports, &self.call, left) => result,
         }
@@ -113,7 +113,7 @@ impl OpenCall {
     ///
     /// The leader cancels only its own calls. So the agent of a former leader reads the request itself.
     async fn cancel_request(&self) -> Cancel {
-        let pod = &self.runner.runs.pod;
+        let pod = &self.caller.runs.pod;
         let mut config = pod.config.clone();
         config.mark_unchanged();
         while !self.is_startup() && config.changed().await.is_ok() {
@@ -132,15 +132,15 @@ impl OpenCall {
     }
 
     /// Adds the call to the log and its trace, and counts it for the health of the app.
-    fn observe(&self, evaluation: &Evaluation, started: Timestamp) {
-        let outcome = &evaluation.outcome;
+    fn observe(&self, effect: &RunEffect, started: Timestamp) {
+        let outcome = &effect.outcome;
         tracing::debug!(outcome = ?outcome.kind, reason = outcome.reason, "call ended");
-        let traces = &self.runner.runs.traces;
+        let traces = &self.caller.runs.traces;
         traces.record_call(&self.call, started..outcome.at, Some(outcome));
 
         // A stale token, an outdated revision or a missing route is no fault of the app.
-        let is_wrong_pod = evaluation.needs_newer_revision || outcome.reason == NOT_IN_THIS_VERSION;
-        if evaluation.higher_token.is_none() && !is_wrong_pod {
+        let is_wrong_pod = effect.needs_newer_revision || outcome.reason == NOT_IN_THIS_VERSION;
+        if effect.higher_token.is_none() && !is_wrong_pod {
             self.count_for_step_down(Some(outcome.kind), outcome.at);
         }
     }
@@ -148,23 +148,23 @@ impl OpenCall {
     fn count_for_step_down(&self, ended: Option<OutcomeKind>, at: Timestamp) {
         // Calls through Redis say nothing about the health of this app, because all pods use the same server.
         if self.calls_local_app() {
-            self.runner.runs.record_call(&self.id, ended, at);
+            self.caller.runs.record_call(&self.id, ended, at);
         }
     }
 
     /// Ends a call that had no response before its deadline. The ledger gets no result.
     fn finish_unanswered(self, started: Timestamp) {
-        let runs = &self.runner.runs;
+        let runs = &self.caller.runs;
         let nonce = self.attempt.nonce.clone();
         runs.unregister_call(&nonce);
 
         tracing::warn!(id = self.id, "no answer before the deadline");
         runs.traces
-            .record_call(&self.call, started..self.runner.now(), None);
-        self.count_for_step_down(None, self.runner.now());
+            .record_call(&self.call, started..self.caller.now(), None);
+        self.count_for_step_down(None, self.caller.now());
         finish_startup(runs, &self.loaded, &self.call, self.startup_run, None);
 
-        self.runner.send(FinishedCall::Ended {
+        self.caller.send(FinishedCall::Ended {
             id: self.id,
             nonce,
             outcome: None,
@@ -175,28 +175,28 @@ impl OpenCall {
 
     /// Ends a successful call. The engine saves the success with the state of the schedule.
     fn pass_success_to_engine(self, outcome: Outcome) {
-        self.runner.runs.unregister_call(&self.attempt.nonce);
+        self.caller.runs.unregister_call(&self.attempt.nonce);
 
         let success = Box::new(Success {
             id: self.id,
             attempt: self.attempt,
             outcome,
         });
-        let sent = self.runner.ended.send(FinishedCall::Unrecorded(success));
+        let sent = self.caller.ended.send(FinishedCall::Unrecorded(success));
         // The term has ended, so no engine saves a state any more.
         if let Err(SendError(FinishedCall::Unrecorded(success))) = sent {
-            self.runner.record_success(*success);
+            self.caller.record_success(*success);
         }
     }
 
     /// Ends a call after the write of its outcome to the ledger.
-    fn finish(self, evaluation: Evaluation, is_recorded: bool) {
-        let Evaluation {
+    fn finish(self, effect: RunEffect, is_recorded: bool) {
+        let RunEffect {
             outcome,
             higher_token,
             needs_newer_revision,
-        } = evaluation;
-        let runs = &self.runner.runs;
+        } = effect;
+        let runs = &self.caller.runs;
         let nonce = self.attempt.nonce.clone();
         runs.unregister_call(&nonce);
 
@@ -213,7 +213,7 @@ impl OpenCall {
             );
         }
 
-        self.runner.send(FinishedCall::Ended {
+        self.caller.send(FinishedCall::Ended {
             id: self.id,
             nonce,
             outcome: Some(outcome),

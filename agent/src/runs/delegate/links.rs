@@ -1,4 +1,4 @@
-//! Carries the messages of leader and runners by Pub/Sub.
+//! Carries the messages of leader and delegates by Pub/Sub.
 //!
 //! Any master may be down, and Pub/Sub stores nothing. So each message goes over every master, and one working master
 //! is enough. A message may arrive several times, or not at all.
@@ -120,7 +120,7 @@ impl Links {
                 waiting,
             };
             if let Some(memory) = &self.memory {
-                self.tasks.spawn(link.over_memory(memory.runners.clone()));
+                self.tasks.spawn(link.over_memory(memory.delegates.clone()));
             } else if let Some(master) = master {
                 // Pub/Sub ignores databases, and two installations may differ only in theirs.
                 let channel = format!(

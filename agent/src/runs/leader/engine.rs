@@ -28,7 +28,7 @@ use crate::election::Term;
 use crate::election::ledger::{FinishError, Ledger, Put, PutError, ReadError, Record};
 use crate::log::OrLog as _;
 use crate::runs::Runs;
-use crate::runs::calls::{CallClock, CallRunner, FinishedCall};
+use crate::runs::calls::{CallClock, Caller, FinishedCall};
 use crate::runs::state::CurrentTerm;
 
 /// Maximum sleep. It limits the time until the engine notices a jump of the wall clock.
@@ -52,7 +52,7 @@ pub struct Engine {
     runs: Arc<Runs>,
     ledger: Ledger,
     term: Term,
-    calls: CallRunner,
+    calls: Caller,
     reporter: Reporter,
     loaded: Arc<LoadedConfig>,
     /// State machine. `/status` reads it too.
@@ -86,7 +86,7 @@ impl Engine {
         let mut done = runs.startups.finished.subscribe();
         let mut capabilities = runs.startups.capabilities.subscribe();
         let lost = term.lost().clone();
-        let calls = CallRunner {
+        let calls = Caller {
             runs: Arc::clone(&runs),
             ledger: ledger.clone(),
             clock: CallClock::Term(term.clone()),
@@ -183,7 +183,7 @@ impl Engine {
         engine.stop().await;
     }
 
-    /// Returns the address of a master that is out of memory, unless another one can carry the messages of runners.
+    /// Returns the address of a master that is out of memory, unless another one can carry the messages of delegates.
     fn full_master(&self) -> Option<String> {
         let masters = self.runs.pod.elector.borrow().as_ref()?.status().nodes;
         let mut full = None;
@@ -195,7 +195,7 @@ impl Engine {
         full
     }
 
-    /// Returns the event for a message of a runner. Only the leader can move above a token that an app has seen.
+    /// Returns the event for a message of a delegate. Only the leader can move above a token that an app has seen.
     fn received(&self, message: Message) -> Event {
         if let Message::Ended {
             stale: Some(token), ..
@@ -305,7 +305,7 @@ impl Engine {
                         .start(Arc::clone(&self.loaded), *start, self.term.token());
                 }
                 Action::RecordSuccess(success) => self.calls.record_success(*success),
-                Action::Send(envelope) => self.runs.to_runners.send(envelope),
+                Action::Send(envelope) => self.runs.to_delegates.send(envelope),
                 Action::Cancel { id, attempt } => {
                     tracing::info!(
                         id,

@@ -93,7 +93,7 @@ impl Reporter {
         }
     }
 
-    /// Reports that an attempt starts, here or on a runner.
+    /// Reports that an attempt starts, here or on a delegate.
     pub(super) fn report_start(&self, id: &str, lateness: Option<Duration>, now: Timestamp) {
         if let Some(lateness) = lateness {
             self.runs

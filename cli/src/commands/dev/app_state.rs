@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::log::{leads, startups};
 use super::session::Session;
-use crate::model::app::{build, App, AppState};
+use crate::model::app::{App, AppState, build};
 use crate::model::pod::{Pod, pod_problems};
 use crate::model::problems::Operator;
 

@@ -16,11 +16,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::cluster::ClusterArgs;
-use crate::facts::{Fact, Topic, facts};
 use crate::format::{self, in_zone, span, zoned};
 use crate::model::app::{App, AppState, MoveBar};
 use crate::model::schedule::{Past, Schedule};
 use crate::next_command::next_command;
+use crate::status_entries::{StatusEntry, Topic, status_entries};
 use crate::terminal::{self, Styled, cells};
 
 /// Returns the output of `cabloy status`. `command` returns another command for the same app.
@@ -32,8 +32,8 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
     for line in app.recent_switchovers(&EN) {
         let _ = writeln!(text, "{line}");
     }
-    let facts = facts(app, &EN, zone, cluster);
-    text.push(app_problems(&facts));
+    let entries = status_entries(app, &EN, zone, cluster);
+    text.push(app_problems(&entries));
     if !app.schedules.is_empty() {
         text.push(schedules(&app.schedules, app.read_at));
     }
@@ -62,9 +62,9 @@ pub fn status(app: &App, zone: &TimeZone, cluster: &ClusterArgs) -> Styled {
         .iter()
         .flat_map(|schedule| details(app, schedule, zone, cluster))
         .collect();
-    below.extend(rows_of(&facts, Section::BelowTables));
+    below.extend(rows_of(&entries, Section::BelowTables));
     text.then(paragraph(&below))
-        .then(paragraph(&rows_of(&facts, Section::End)))
+        .then(paragraph(&rows_of(&entries, Section::End)))
 }
 
 /// Returns a table after an empty line, or nothing if it has no rows.
@@ -75,23 +75,26 @@ fn paragraph(rows: &[Vec<Styled>]) -> Styled {
     Styled::from("\n").then(Styled::table(rows))
 }
 
-/// Returns the facts that concern more than one schedule. They come before all tables, because they
+/// Returns the entries that concern more than one schedule. They come before all tables, because they
 /// often explain the states of the schedules.
-fn app_problems(facts: &[Fact]) -> Styled {
+fn app_problems(entries: &[StatusEntry]) -> Styled {
     let mut text = Styled::default();
-    for fact in facts
+    for entry in entries
         .iter()
-        .filter(|fact| fact.topic == Topic::DetailsMissing)
+        .filter(|entry| entry.topic == Topic::DetailsMissing)
     {
-        let _ = writeln!(text, "{} {}", fact.title, fact.text);
+        let _ = writeln!(text, "{} {}", entry.title, entry.text);
     }
-    for fact in facts.iter().filter(|fact| fact.topic == Topic::NotReady) {
-        let _ = writeln!(text, "{}", fact.text);
+    for entry in entries
+        .iter()
+        .filter(|entry| entry.topic == Topic::NotReady)
+    {
+        let _ = writeln!(text, "{}", entry.text);
     }
-    text.then(paragraph(&rows_of(facts, Section::AboveTables)))
+    text.then(paragraph(&rows_of(entries, Section::AboveTables)))
 }
 
-/// Place of a fact in the output.
+/// Place of an entry in the output.
 #[derive(Clone, Copy, PartialEq)]
 enum Section {
     Headline,
@@ -112,19 +115,21 @@ fn section(topic: Topic) -> Section {
     }
 }
 
-/// Returns a row for each fact of a section, and one for its command.
-fn rows_of(facts: &[Fact], wanted: Section) -> Vec<Vec<Styled>> {
-    let facts: Vec<_> = facts
+/// Returns a row for each entry of a section, and one for its command.
+fn rows_of(entries: &[StatusEntry], wanted: Section) -> Vec<Vec<Styled>> {
+    let entries: Vec<_> = entries
         .iter()
-        .filter(|fact| section(fact.topic) == wanted)
+        .filter(|entry| section(entry.topic) == wanted)
         .collect();
     let mut rows = Vec::new();
-    for (index, fact) in facts.iter().enumerate() {
-        rows.push(cells([&fact.title, &fact.text]));
-        rows.extend(fact.remedies.iter().map(|remedy| cells(["", remedy])));
+    for (index, entry) in entries.iter().enumerate() {
+        rows.push(cells([&entry.title, &entry.text]));
+        rows.extend(entry.remedies.iter().map(|remedy| cells(["", remedy])));
         // Neighbours with the same command share it.
-        let next = facts.get(index + 1).and_then(|next| next.command.as_ref());
-        if let Some(command) = fact
+        let next = entries
+            .get(index + 1)
+            .and_then(|next| next.command.as_ref());
+        if let Some(command) = entry
             .command
             .as_ref()
             .filter(|command| Some(*command) != next)
@@ -141,7 +146,7 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
     let now = app.read_at;
     let own = schedule.zone(zone);
     let mut text = headline(app)
-        .then(app_problems(&facts(app, &EN, zone, cluster)))
+        .then(app_problems(&status_entries(app, &EN, zone, cluster)))
         .then(schedules(std::slice::from_ref(schedule), now))
         .then("\n");
     for line in schedule
@@ -236,7 +241,7 @@ pub fn shards(app: &App, shards: &[Schedule], zone: &TimeZone, cluster: &Cluster
         .flat_map(|shard| details(app, shard, zone, cluster))
         .collect();
     headline(app)
-        .then(app_problems(&facts(app, &EN, zone, cluster)))
+        .then(app_problems(&status_entries(app, &EN, zone, cluster)))
         .then(paragraph(&rows))
         .then(paragraph(&details))
 }
@@ -472,7 +477,8 @@ mod tests {
         .unwrap();
         let agents = [(leader.pod.clone(), leader)].into();
         let pods = fixtures::pods();
-        let app = crate::model::app::build::app(&shop(&json!({})), Some(&pods), &agents, fixtures::now());
+        let app =
+            crate::model::app::build::app(&shop(&json!({})), Some(&pods), &agents, fixtures::now());
         golden(
             "missed.txt",
             &status(&app, &zone(), &ClusterArgs::default()),
@@ -649,7 +655,7 @@ queue   [#####---------------] 25%   50000/200000   12s
     }
 
     #[test]
-    fn terminal_and_page_show_each_fact_with_its_command_and_its_link() {
+    fn terminal_and_page_show_each_entry_with_its_command_and_its_link() {
         let mut app = state(&json!({}));
         let failure = json!({ "at": app.read_at, "message": "no ink" });
         let queue = json!({ "name": "a&b", "failed": 3, "failedLastHour": 3,
@@ -702,7 +708,8 @@ queue   [#####---------------] 25%   50000/200000   12s
         let agents = std::collections::BTreeMap::new();
         let pods = fixtures::pods();
         let resource = shop(&json!({}));
-        let mut app = crate::model::app::build::app(&resource, Some(&pods), &agents, fixtures::now());
+        let mut app =
+            crate::model::app::build::app(&resource, Some(&pods), &agents, fixtures::now());
         assert!(headline(&app).contains("  1 of 2 pods ready  "));
         app.pods[0].draining = true;
         assert!(headline(&app).contains("  0 of 1 pods ready  "));

@@ -66,5 +66,4 @@ impl App {
             .map(line)
             .collect()
     }
-
 }

@@ -1,4 +1,4 @@
-//! The top of an app's first page: its state, and the facts that explain it.
+//! The top of an app's first page: its state, and the entries that explain it.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::{View, why};
-use crate::facts::{Fact, Topic, facts};
 use crate::model::app::{App, AppState};
+use crate::status_entries::{StatusEntry, Topic, status_entries};
 use crate::web::language::Words;
-use crate::web::layout::{Page, Problem};
+use crate::web::layout::{Page, ProblemRow};
 use crate::web::widgets::link_to;
 
 /// Maximum number of schedules whose problem stands at the top of the page.
@@ -25,7 +25,7 @@ pub(super) struct Summary {
     pub class: &'static str,
     pub state: String,
     pub text: String,
-    pub problems: Vec<Problem>,
+    pub problems: Vec<ProblemRow>,
 }
 
 /// Returns the class and the word for the state of an app.
@@ -85,34 +85,34 @@ pub(super) fn summary(page: &Page, app: &App, is_laptop: bool, zone: &TimeZone) 
 }
 
 /// Returns the line that says why no schedule can run.
-pub fn outage(page: &Page, app: &App, zone: &TimeZone) -> Option<Problem> {
+pub fn outage(page: &Page, app: &App, zone: &TimeZone) -> Option<ProblemRow> {
     let (reason, _) = app.problem_line(app.cause_of_outage()?, page.w);
-    let mut facts = facts(app, page.w, zone, &page.cli);
-    facts.retain(|fact| fact.title == reason);
-    lines(page, app, facts, zone).into_iter().next()
+    let mut entries = status_entries(app, page.w, zone, &page.cli);
+    entries.retain(|entry| entry.title == reason);
+    lines(page, app, entries, zone).into_iter().next()
 }
 
-fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<Problem> {
-    let mut facts = facts(app, page.w, zone, &page.cli);
+fn problems(page: &Page, app: &App, zone: &TimeZone) -> Vec<ProblemRow> {
+    let mut entries = status_entries(app, page.w, zone, &page.cli);
     // Each queue can have a warning. They would push a failed schedule off the screen of a phone.
-    let is_schedule = |fact: &Fact| fact.topic == Topic::Schedule && fact.is_fault;
-    if let Some(last) = facts.iter().rposition(is_schedule) {
-        facts[..=last].sort_by_key(concerns_only_its_queue);
+    let is_schedule = |entry: &StatusEntry| entry.topic == Topic::Schedule && entry.is_fault;
+    if let Some(last) = entries.iter().rposition(is_schedule) {
+        entries[..=last].sort_by_key(concerns_only_its_queue);
     }
-    lines(page, app, facts, zone)
+    lines(page, app, entries, zone)
 }
 
-fn concerns_only_its_queue(fact: &Fact) -> bool {
-    let ends_pods = ProblemKind::named(&fact.title).is_some_and(|kind| kind.has(Trait::EndsPods));
-    matches!(fact.page, Some(Link::Queue(_))) && !ends_pods
+fn concerns_only_its_queue(entry: &StatusEntry) -> bool {
+    let ends_pods = ProblemKind::named(&entry.title).is_some_and(|kind| kind.has(Trait::EndsPods));
+    matches!(entry.page, Some(Link::Queue(_))) && !ends_pods
 }
 
-fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Problem> {
+fn lines(page: &Page, app: &App, entries: Vec<StatusEntry>, zone: &TimeZone) -> Vec<ProblemRow> {
     let w = page.w;
     let mut problems = Vec::new();
     let mut listed = BTreeSet::new();
-    for fact in facts {
-        let Fact {
+    for entry in entries {
+        let StatusEntry {
             topic,
             is_fault,
             title,
@@ -120,7 +120,7 @@ fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Probl
             remedies,
             command,
             page: more,
-        } = fact;
+        } = entry;
         let text = [vec![text], remedies].concat().join("\n");
         let (title, message) = match topic {
             // The page of the queue has the facts of the English message in the reader's language.
@@ -156,7 +156,7 @@ fn lines(page: &Page, app: &App, facts: Vec<Fact>, zone: &TimeZone) -> Vec<Probl
                 (title, text)
             }
         };
-        problems.push(Problem {
+        problems.push(ProblemRow {
             class: if is_fault { "failed" } else { "none" },
             title,
             link: more.map(|more| link_to(&page.base, &more)),

@@ -177,7 +177,7 @@ fn resumption(w: &Words, app: &App, name: &str) -> Result<Scope, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::schedule_state::Evaluation;
+    use cabloy_crds::schedule_state::ScheduleHealth;
     use serde_json::json;
 
     use super::*;
@@ -236,7 +236,7 @@ mod tests {
     fn only_schedules_that_would_change_are_counted() {
         let mut app = state(&json!({}));
         for schedule in &mut app.schedules[1..] {
-            schedule.evaluation = Evaluation::plain(Health::Suspended);
+            schedule.evaluation = ScheduleHealth::plain(Health::Suspended);
         }
         app.schedules[1].is_suspended_by_manifest = true;
         let held = "the manifest has `suspend: true` for restock: change it there";

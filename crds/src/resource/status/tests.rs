@@ -18,14 +18,14 @@ fn schedule(mut fields: Value) -> ScheduleStatus {
 
 #[test]
 fn a_reader_of_the_status_gets_the_evaluation_of_the_operator() {
-    let missed = Evaluation {
+    let missed = ScheduleHealth {
         problem: Some(ProblemKind::TicksMissed),
         message: "pay missed its tick".into(),
         tick: TICK.parse().ok(),
-        ..Evaluation::plain(Health::Missed)
+        ..ScheduleHealth::plain(Health::Missed)
     };
     let mut status = schedule(json!({}));
-    for evaluation in [missed, Evaluation::plain(Health::Ok)] {
+    for evaluation in [missed, ScheduleHealth::plain(Health::Ok)] {
         status = status.with(&evaluation);
         let expected = Stored {
             evaluation,

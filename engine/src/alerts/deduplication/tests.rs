@@ -104,7 +104,7 @@ impl World {
         self.runs.insert(run.id.clone(), run);
     }
 
-    fn items(&mut self, second: i64) -> Vec<Item> {
+    fn items(&mut self, second: i64) -> Vec<AlertEntry> {
         let now = at(second);
         self.status.schedules.clone_from(&self.reports);
         let mut all = of_schedules(&self.file, &self.status, now);
@@ -132,7 +132,7 @@ impl World {
 
 const DAY: i64 = 86_400;
 
-fn command_of(item: &Item) -> Option<String> {
+fn command_of(item: &AlertEntry) -> Option<String> {
     item.command
         .as_ref()?
         .command(&Place::of_app("prod", "shop"))
@@ -414,12 +414,12 @@ fn a_change_of_the_leader_restarts_no_waiting_time() {
 
 #[test]
 fn a_command_quotes_the_name_of_a_native_schedule() {
-    let item = Item {
+    let item = AlertEntry {
         name: "app/shop.a $(b)".to_owned(),
         command: Some(Remedy::Run {
             task: "app/shop.a $(b)".into(),
         }),
-        ..Item::default()
+        ..AlertEntry::default()
     };
     assert_eq!(
         command_of(&item).unwrap(),

@@ -23,10 +23,10 @@ fn file() -> AgentFile {
     .unwrap()
 }
 
-/// Returns the answers to these starts of a runner that has issued ticket 1 at second 100.
+/// Returns the answers to these starts of a delegate that has issued ticket 1 at second 100.
 fn answers(starts: &[Start]) -> Vec<&'static str> {
     let file = file();
-    let context = RunnerContext {
+    let context = DelegateContext {
         clock: Instant::default(),
         now: at(100),
         file: &file,
@@ -35,20 +35,20 @@ fn answers(starts: &[Start]) -> Vec<&'static str> {
         capabilities: Capabilities::ALL,
     };
     let member = Member {
-        process: "runner".to_owned(),
+        process: "delegate".to_owned(),
         ..Member::default()
     };
-    let mut runner = Runner::new(member, Rules::default());
-    runner.handle(
+    let mut delegate = Delegate::new(member, Rules::default());
+    delegate.handle(
         context,
         Message::Discovery {
             leader: "leader".to_owned(),
             at: at(100),
         },
     );
-    let answer = |start: &Start| match runner.handle(context, Message::Start(start.clone())) {
-        Some(RunnerAction::Call { .. }) => "calls",
-        Some(RunnerAction::Refuse { .. }) => "refuses",
+    let answer = |start: &Start| match delegate.handle(context, Message::Start(start.clone())) {
+        Some(DelegateAction::Call { .. }) => "calls",
+        Some(DelegateAction::Refuse { .. }) => "refuses",
         None => "ignores",
         Some(other) => panic!("{other:?}"),
     };
@@ -60,7 +60,7 @@ fn start(ticket: u64, deadline: i64) -> Start {
         id: RunKey::Tick(at(100)).record_id("a"),
         attempt: Attempt {
             number: 1,
-            nonce: nonce("runner", ticket, "x"),
+            nonce: nonce("delegate", ticket, "x"),
             deadline: at(deadline),
         },
         claimed: at(100),

@@ -54,7 +54,7 @@ impl Term {
             .collect()
     }
 
-    /// Lets a runner answer for a second, and returns the schedules that it is asked to start.
+    /// Lets a delegate answer for a second, and returns the schedules that it is asked to start.
     fn assigned_to(&mut self, capabilities: Capabilities) -> Vec<String> {
         self.offer_with("w", "h", capabilities);
         self.pass(self.now + 1_000);
@@ -95,7 +95,7 @@ fn commands_take_turns_at_their_first_attempt_and_hold_back_no_route() {
 }
 
 #[test]
-fn a_command_of_another_term_takes_a_slot_until_the_runner_reports_its_end() {
+fn a_command_of_another_term_takes_a_slot_until_the_delegate_reports_its_end() {
     let mut term = commands(RunOn::Leader, &[]);
     term.step(Event::Capabilities(with_slots(2, 2)));
     term.pass(HOUR);

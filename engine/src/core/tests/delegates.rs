@@ -22,7 +22,7 @@ fn spread(names: &[&str], workloads: &[&str], limit: u32) -> Term {
     term
 }
 
-/// Returns the schedule and the runner of each start.
+/// Returns the schedule and the delegate of each start.
 fn starts(sent: &[(String, Message)]) -> Vec<(&str, &str)> {
     sent.iter()
         .filter_map(|(to, message)| match message {
@@ -40,9 +40,9 @@ impl Term {
 }
 
 #[test]
-fn a_runner_may_start_within_five_seconds_of_the_claim_minus_the_drift_of_clocks() {
+fn a_delegate_may_start_within_five_seconds_of_the_claim_minus_the_drift_of_clocks() {
     let mut term = spread(&["a"], &["worker"], 1);
-    let sent = term.with_runners(&[("w", "h")]);
+    let sent = term.with_delegates(&[("w", "h")]);
     let [(_, Message::Start(start))] = &sent[..] else {
         panic!("{sent:?}")
     };
@@ -54,7 +54,7 @@ fn a_runner_may_start_within_five_seconds_of_the_claim_minus_the_drift_of_clocks
 }
 
 #[test]
-fn the_result_of_a_runner_counts_once_and_names_its_pod() {
+fn the_result_of_a_delegate_counts_once_and_names_its_pod() {
     let mut term = on_workers();
     term.now += 300;
     term.report(RUN, OutcomeKind::Done, "");
@@ -76,7 +76,7 @@ fn the_result_of_a_runner_counts_once_and_names_its_pod() {
 #[test]
 fn an_open_attempt_is_checked_at_doubling_ages_while_its_ticket_is_remembered() {
     let mut term = on_workers();
-    let is_checked = |_: &i64| matches!(term.with_runners(&[])[..], [(_, Message::Check { .. })]);
+    let is_checked = |_: &i64| matches!(term.with_delegates(&[])[..], [(_, Message::Check { .. })]);
     let ages: Vec<_> = (1..=130).filter(is_checked).collect();
     assert_eq!(ages, [1, 2, 4, 8, 16, 32]);
 }
@@ -101,16 +101,18 @@ fn the_leader_repeats_a_cancellation_and_records_it_itself_only_after_six_second
         assert_eq!(term.others.iter().any(records), is_recorded, "{age}");
 
         term.others.clear();
-        assert!(matches!(&term.with_runners(&[])[..], [(to, Message::Cancel { .. })] if to == "a"));
+        assert!(
+            matches!(&term.with_delegates(&[])[..], [(to, Message::Cancel { .. })] if to == "a")
+        );
     }
 }
 
 #[test]
-fn the_operator_watches_the_pod_of_a_runner_only_when_it_stops_answering() {
+fn the_operator_watches_the_pod_of_a_delegate_only_when_it_stops_answering() {
     let mut term = on_workers();
-    term.with_runners(&[("a", "old")]);
+    term.with_delegates(&[("a", "old")]);
     assert_eq!(term.core.awaited_pods().count(), 0);
-    term.with_runners(&[]);
+    term.with_delegates(&[]);
     let pods: Vec<_> = term.core.awaited_pods().map(|pod| &pod.uid).collect();
     assert_eq!(pods, ["a"]);
 }
@@ -121,37 +123,37 @@ fn a_pod_that_has_withdrawn_gets_no_run_although_a_copy_of_its_answer_arrives() 
     term.offer("v", "h");
     term.withdraw("v");
     term.withdraw("unknown");
-    let sent = term.with_runners(&[("v", "h"), ("w", "h")]);
+    let sent = term.with_delegates(&[("v", "h"), ("w", "h")]);
     assert_eq!(starts(&sent), [("a", "w"), ("b", "w")]);
 }
 
 #[test]
 fn ready_pods_are_counted_for_two_seconds_and_only_if_a_schedule_runs_on_any_pod() {
     let term = on_workers();
-    let runners = |now| json!(term.core.runners(at(now)));
-    assert_eq!(runners(HOUR + 999), json!({"web": 1, "worker": 1}));
-    assert_eq!(runners(HOUR + 1_000), json!({"web": 1}));
-    assert_eq!(hourly(|_| {}).core.runners(at(HOUR)), BTreeMap::new());
+    let delegates = |now| json!(term.core.delegates(at(now)));
+    assert_eq!(delegates(HOUR + 999), json!({"web": 1, "worker": 1}));
+    assert_eq!(delegates(HOUR + 1_000), json!({"web": 1}));
+    assert_eq!(hourly(|_| {}).core.delegates(at(HOUR)), BTreeMap::new());
 }
 
 #[test]
-fn schedules_wait_for_a_full_runner_and_get_its_capacity_in_turn() {
+fn schedules_wait_for_a_full_delegate_and_get_its_capacity_in_turn() {
     let mut term = spread(&["a", "b", "c", "d"], &["worker"], 2);
-    let runners = [("w", "h")];
+    let delegates = [("w", "h")];
     assert_eq!(
-        starts(&term.with_runners(&runners)),
+        starts(&term.with_delegates(&delegates)),
         [("a", "w"), ("b", "w")]
     );
-    assert_eq!(starts(&term.with_runners(&runners)), []);
+    assert_eq!(starts(&term.with_delegates(&delegates)), []);
     term.offer("w", "h");
     term.report(RUN, OutcomeKind::Done, "");
-    assert_eq!(starts(&term.with_runners(&runners)), [("c", "w")]);
+    assert_eq!(starts(&term.with_delegates(&delegates)), [("c", "w")]);
 }
 
 #[test]
 fn a_waiting_schedule_follows_an_edit_of_run_on_or_its_removal() {
     let mut term = spread(&["a", "b", "c"], &["worker"], 1);
-    term.with_runners(&[("w", "h")]);
+    term.with_delegates(&[("w", "h")]);
     term.edit(|file| {
         file.schedules.remove(1);
         file.schedules[1].run_on = RunOn::Leader;
@@ -170,11 +172,11 @@ fn the_leader_makes_calls_itself_up_to_its_limit() {
 }
 
 #[test]
-fn runs_spread_over_the_leader_and_a_runner_unless_the_leaders_app_fails() {
+fn runs_spread_over_the_leader_and_a_delegate_unless_the_leaders_app_fails() {
     for (is_failing, on_leader) in [(false, 2), (true, 0)] {
         let mut term = spread(&["a", "b", "c", "d"], &["web", "worker"], 9);
         term.core.set_failing(is_failing);
-        let sent = term.with_runners(&[("w", "h")]);
+        let sent = term.with_delegates(&[("w", "h")]);
         assert_eq!(
             (term.calls.len(), starts(&sent).len()),
             (on_leader, 4 - on_leader)
@@ -190,7 +192,7 @@ fn a_run_without_a_ready_pod_names_the_workload_and_is_tried_again_after_five_se
     let cause = "no pod of worker is ready: scale it above 0";
     assert_eq!(term.status().delayed.unwrap().cause, cause);
 
-    let started = [(); 5].map(|()| starts(&term.with_runners(&[("w", "h")])).len());
+    let started = [(); 5].map(|()| starts(&term.with_delegates(&[("w", "h")])).len());
     assert_eq!(started, [0, 0, 0, 0, 1]);
 }
 

@@ -89,7 +89,7 @@ impl Term {
             .collect()
     }
 
-    /// Reports the result of the latest attempt of a run, as its runner does.
+    /// Reports the result of the latest attempt of a run, as its delegate does.
     pub(super) fn report(&mut self, id: &str, kind: OutcomeKind, reason: &str) {
         self.step(Event::Message(Box::new(Message::Ended {
             id: id.to_owned(),
@@ -148,9 +148,9 @@ impl Term {
         }))));
     }
 
-    /// Lets runners answer the discoveries of one second. Returns the messages to single ones.
-    pub(super) fn with_runners(&mut self, runners: &[(&str, &str)]) -> Vec<(String, Message)> {
-        for (pod, revision) in runners {
+    /// Lets delegates answer the discoveries of one second. Returns the messages to single ones.
+    pub(super) fn with_delegates(&mut self, delegates: &[(&str, &str)]) -> Vec<(String, Message)> {
+        for (pod, revision) in delegates {
             self.offer(pod, revision);
         }
         self.pass(self.now + 1_000);
@@ -164,7 +164,7 @@ impl Term {
     }
 }
 
-/// Returns a term whose first tick has just started on the runner `a`.
+/// Returns a term whose first tick has just started on the delegate `a`.
 pub(super) fn on_workers() -> Term {
     let mut term = hourly(|file| {
         let schedule = &mut file.schedules[0];
@@ -180,7 +180,7 @@ pub(super) fn on_workers() -> Term {
     });
     term.pass(HOUR - 1_000);
     assert!(matches!(
-        term.with_runners(&[("a", "old")])[..],
+        term.with_delegates(&[("a", "old")])[..],
         [(_, Message::Start(_))]
     ));
     term

@@ -96,12 +96,12 @@ fn an_outdated_leader_steps_down_before_it_makes_a_retry() {
 }
 
 #[test]
-fn a_retry_goes_to_a_runner_of_the_newest_revision() {
+fn a_retry_goes_to_a_delegate_of_the_newest_revision() {
     let mut term = on_workers();
-    let runners = [("b", "old"), ("c", "h"), ("d", "old")];
-    term.with_runners(&runners);
+    let delegates = [("b", "old"), ("c", "h"), ("d", "old")];
+    term.with_delegates(&delegates);
     term.edit(|file| _ = file.ended.insert("a".to_owned(), at(HOUR)));
-    assert!(matches!(&term.with_runners(&runners)[0], (to, Message::Start(_)) if to == "c"));
+    assert!(matches!(&term.with_delegates(&delegates)[0], (to, Message::Start(_)) if to == "c"));
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn a_lost_start_is_checked_after_its_schedule_was_removed() {
     let mut term = on_workers();
     term.edit(|file| file.schedules.clear());
     assert!(matches!(
-        term.with_runners(&[])[..],
+        term.with_delegates(&[])[..],
         [(_, Message::Check { .. })]
     ));
 }

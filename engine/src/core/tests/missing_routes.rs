@@ -68,7 +68,7 @@ fn a_404_is_final_if_no_other_workload_may_run_the_schedule() {
 #[test]
 fn a_run_fails_when_all_workloads_answer_404_and_the_next_one_asks_all_again() {
     let mut term = after_a_404(&["web", "worker"]);
-    term.with_runners(&[("w", "h")]);
+    term.with_delegates(&[("w", "h")]);
     term.report(RUN, OutcomeKind::NotStarted, NOT_IN_THIS_VERSION);
     let result = term.status().results.remove(0);
     assert_eq!(result.reason, NOT_IN_THIS_VERSION);
@@ -83,7 +83,7 @@ fn a_run_fails_when_all_workloads_answer_404_and_the_next_one_asks_all_again() {
 /// Returns a term whose first tick has succeeded on a worker, after a 404 of the leader's app.
 fn done_by_a_worker() -> Term {
     let mut term = after_a_404(&["web", "worker"]);
-    term.with_runners(&[("w", "h")]);
+    term.with_delegates(&[("w", "h")]);
     term.report(RUN, OutcomeKind::Done, "");
     assert_eq!(term.status().results[0].pod.as_deref(), Some("w"));
     term

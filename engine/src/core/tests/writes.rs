@@ -230,9 +230,9 @@ fn only_a_success_of_the_leaders_own_call_for_a_schedule_is_saved_with_the_state
         kind: Kind::Startup,
         ..own.clone()
     };
-    let mut of_runner = own;
-    of_runner.attempt.nonce = any_pod::nonce("runner", 1, "x");
-    for call in [of_task, of_runner] {
+    let mut of_delegate = own;
+    of_delegate.attempt.nonce = any_pod::nonce("delegate", 1, "x");
+    for call in [of_task, of_delegate] {
         assert!(!call.is_saved_with_state(OutcomeKind::Done), "{call:?}");
     }
 }

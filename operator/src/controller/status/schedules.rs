@@ -12,7 +12,7 @@ use cabloy_crds::{
     agent_status::{self, FinishedRun},
     problem::ProblemKind,
     resource::{RequestStatus, ScheduleStatus},
-    schedule_state::{self, Evaluation, Evidence, Health, evaluate},
+    schedule_state::{self, Evidence, Health, ScheduleHealth, evaluate},
 };
 use cabloy_plan::ObservedState;
 use jiff::Timestamp;
@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use cabloy_crds::diagnosis::Finding;
 
 /// Name and state of a shard, or of a schedule without shards.
-struct Shard<'a>(&'a str, Evaluation);
+struct Shard<'a>(&'a str, ScheduleHealth);
 
 impl Evaluated for Shard<'_> {
     fn name(&self) -> &str {

@@ -972,7 +972,7 @@ fn a_pause_changes_nothing_until_an_edit_is_not_applied() {
     let pause = |cluster: &ClusterRef, before: &CabloyClusterStatus| {
         not_reconciled(
             cluster,
-            Hold::Paused,
+            NotReconciled::Paused,
             "Paused",
             "remove it",
             Some(before),
@@ -1007,7 +1007,7 @@ fn a_failed_reconciliation_is_shown_with_its_reason_until_one_succeeds() {
     let fail = |before: &CabloyClusterStatus| {
         not_reconciled(
             &identity(),
-            Hold::Failed,
+            NotReconciled::Failed,
             "ApplyConfigMap",
             "quota",
             Some(before),
@@ -1160,7 +1160,14 @@ fn a_paused_resource_loses_the_conditions_that_this_version_does_not_update() {
     status.conditions.push(stale);
 
     let before = Some(&status);
-    let (paused, _) = not_reconciled(&identity(), Hold::Paused, "Paused", "", before, now());
+    let (paused, _) = not_reconciled(
+        &identity(),
+        NotReconciled::Paused,
+        "Paused",
+        "",
+        before,
+        now(),
+    );
     assert_eq!(condition(&paused, "RedisReachable"), "");
     assert!(condition(&paused, "RedisHealthy").starts_with("True"));
 }

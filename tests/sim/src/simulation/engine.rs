@@ -4,7 +4,7 @@
 //! * `workload`: schedules, startup tasks and the behaviour of apps, drawn from the seed;
 //! * `agent_host`: drives the engine and the gate, as the real agent does;
 //! * `app`: the simulated app; `call_recovery`: queries about calls after an agent's restart;
-//! * `runners`: runs on other pods, and their messages;
+//! * `delegates`: runs on other pods, and their messages;
 //! * `events`: crashes, rolling updates and the operator; `edit`: edits of schedules;
 //! * `oracle`: records what really ran, and checks the invariants;
 //! * `nights`: worlds with rare and long jobs; `books`: accounts for each of their ticks;
@@ -17,6 +17,7 @@ mod app;
 mod books;
 mod call_recovery;
 mod cut_nodes;
+mod delegates;
 mod edit;
 mod events;
 mod late_ticks;
@@ -24,7 +25,6 @@ mod nights;
 mod oracle;
 mod recovery;
 mod releases;
-mod runners;
 mod workload;
 
 pub(crate) use self::agent_host::AgentHost;

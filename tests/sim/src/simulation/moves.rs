@@ -252,10 +252,10 @@ impl Simulation {
         let now = engine::time(i128::from(self.now));
         let Masters { file, wanted, .. } = &self.masters;
         let mut next = with_master_sets(file, wanted, Some(file), &agents, now);
-        if !self.rules.hold(Rule::DropWhenLed) && next.sets.len() > 1 {
+        if !self.rules.enforce(Rule::DropWhenLed) && next.sets.len() > 1 {
             next.sets.drain(..next.sets.len() - 1);
         }
-        if !self.rules.hold(Rule::GiveUpTogether) {
+        if !self.rules.enforce(Rule::GiveUpTogether) {
             next.awaits_agents = false;
         }
         if next != *file {
@@ -295,7 +295,7 @@ impl Simulation {
 
     /// Writes the files of the agents, unless they have changed since the operator read them.
     fn write_masters(&mut self, read: u64, election: Election) {
-        if read != self.masters.version && self.rules.hold(Rule::ReplaceOnlyRead) {
+        if read != self.masters.version && self.rules.enforce(Rule::ReplaceOnlyRead) {
             return;
         }
         for set in &election.sets {
@@ -361,7 +361,7 @@ impl Simulation {
                 .addresses
                 .iter()
                 .rposition(|candidate| candidate == address);
-            if let Some(known) = known.filter(|_| !self.rules.hold(Rule::OwnKeys)) {
+            if let Some(known) = known.filter(|_| !self.rules.enforce(Rule::OwnKeys)) {
                 (model, intact) = (self.nodes[known].model.clone(), self.nodes[known].intact);
             }
             self.nodes.push(Server::new(model, clock, intact));

@@ -182,7 +182,7 @@ impl Simulation {
     /// Delivers the messages that wait in a stream, and holds back the later ones.
     fn let_one_round_through(&mut self, stream: Stream) {
         self.release(stream);
-        self.hold(stream);
+        self.delay(stream);
     }
 
     /// Frees the locks of these nodes, so that another agent can take them at once.

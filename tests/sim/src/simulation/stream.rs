@@ -63,7 +63,7 @@ impl Simulation {
     }
 
     /// Holds back all later messages of a stream until it is released.
-    pub(crate) fn hold(&mut self, stream: Stream) {
+    pub(crate) fn delay(&mut self, stream: Stream) {
         self.log_event(|| format!("{stream} is paused"));
         self.held.entry(stream).or_default();
     }
@@ -87,7 +87,7 @@ impl Simulation {
     }
 
     /// Holds back the ledger's replies to engines until they are released. Other events still arrive.
-    pub(crate) fn hold_readings(&mut self) {
+    pub(crate) fn delay_readings(&mut self) {
         self.log_event(|| "replies of the ledger to engines wait".into());
         self.readings = Some(Vec::new());
     }

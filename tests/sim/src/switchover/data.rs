@@ -65,7 +65,7 @@ impl Data {
     pub(super) fn copy(&mut self, server: Server, value: Value, rules: Rules) {
         if value != Value::Absent {
             self.set(server, value);
-            self.is_deletable[server as usize] = rules.hold(Rule::RecordCopies);
+            self.is_deletable[server as usize] = rules.enforce(Rule::RecordCopies);
         } else if self.is_deletable[server as usize] {
             self.set(server, value);
         }
@@ -74,7 +74,7 @@ impl Data {
     pub(super) fn commit(&mut self, from: Server, to: Server, rules: Rules) {
         // Without a value, the marker must not make states differ.
         let has_value = self.get(from) != Value::Absent;
-        self.is_deletable[from as usize] = has_value && rules.hold(Rule::MarkLeftServer);
+        self.is_deletable[from as usize] = has_value && rules.enforce(Rule::MarkLeftServer);
         self.is_deletable[to as usize] = false;
     }
 

@@ -35,7 +35,7 @@ pub(super) enum Phase {
 
 impl Mover {
     pub(super) fn new(permit: Permit, rules: Rules) -> Self {
-        let phase = if rules.hold(Rule::WaitBeforeCopy) {
+        let phase = if rules.enforce(Rule::WaitBeforeCopy) {
             Phase::Wait
         } else {
             Phase::Start
@@ -70,7 +70,7 @@ impl Mover {
                 Phase::Start
             }
             Phase::Empty => {
-                if rules.hold(Rule::EmptyFirst) {
+                if rules.enforce(Rule::EmptyFirst) {
                     data.copy(new_server, Value::Absent, rules);
                 }
                 Phase::Scan

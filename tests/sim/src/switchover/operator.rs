@@ -18,7 +18,7 @@ pub(super) struct Active {
 impl Active {
     /// Returns the register of a switch from this server to `target`.
     pub(super) fn register_on(self, target: Server, rules: Rules) -> RegisterName {
-        let number = if rules.hold(Rule::NumberRegisters) {
+        let number = if rules.enforce(Rule::NumberRegisters) {
             self.number
         } else {
             0
@@ -104,7 +104,7 @@ impl Operator {
         if self.switch != Switch::Announced(self.desired) {
             return None;
         }
-        if pods.any(|own| own != self.desired) && rules.hold(Rule::NoOtherPods) {
+        if pods.any(|own| own != self.desired) && rules.enforce(Rule::NoOtherPods) {
             return None;
         }
         self.switch = Switch::Permitted(Permit {
@@ -119,7 +119,7 @@ impl Operator {
     pub(super) fn withdraw(&mut self, rules: Rules) {
         self.switch = match self.switch {
             Switch::Permitted(permit) | Switch::Withdrawing(permit)
-                if rules.hold(Rule::AwaitWithdrawal) =>
+                if rules.enforce(Rule::AwaitWithdrawal) =>
             {
                 Switch::Withdrawing(permit)
             }

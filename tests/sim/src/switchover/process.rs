@@ -29,10 +29,10 @@ impl Process {
     /// Reads the file once. Returns `None` if the process must wait for a newer one.
     pub(super) fn start(own: Server, file: PodFile, rules: Rules) -> Option<Self> {
         let is_in_the_way = file.announced.is_some_and(|target| target != own);
-        if is_in_the_way && rules.hold(Rule::YieldToAnnouncedSwitch) {
+        if is_in_the_way && rules.enforce(Rule::YieldToAnnouncedSwitch) {
             return None;
         }
-        if own == file.active.server || !rules.hold(Rule::Borrow) {
+        if own == file.active.server || !rules.enforce(Rule::Borrow) {
             return Some(Self::Direct(own));
         }
         Some(Self::Borrowing(Borrower {
@@ -49,9 +49,9 @@ impl Process {
     pub(super) fn destination(&self, rules: Rules) -> Option<Server> {
         match self {
             Self::Direct(server) => Some(*server),
-            Self::Borrowing(borrower) if !borrower.has_lease && rules.hold(Rule::Lease) => None,
+            Self::Borrowing(borrower) if !borrower.has_lease && rules.enforce(Rule::Lease) => None,
             Self::Borrowing(borrower)
-                if borrower.hold.is_some() && rules.hold(Rule::PauseInHold) =>
+                if borrower.hold.is_some() && rules.enforce(Rule::PauseInHold) =>
             {
                 None
             }
@@ -79,7 +79,7 @@ impl Process {
 
 impl Borrower {
     pub(super) fn on_command_answered(&mut self, rules: Rules) {
-        self.has_changed_key = rules.hold(Rule::ReportKeys);
+        self.has_changed_key = rules.enforce(Rule::ReportKeys);
     }
 
     /// Notes that no command is open in the current hold. The next report says so, together with the last keys.
@@ -96,7 +96,7 @@ impl Borrower {
     }
 
     pub(super) fn on_report_failed(&mut self, report: MemberReport, rules: Rules) {
-        if report.has_changed_key && rules.hold(Rule::RepeatKeys) {
+        if report.has_changed_key && rules.enforce(Rule::RepeatKeys) {
             self.has_changed_key = true;
         }
     }

@@ -86,10 +86,10 @@ impl Register {
 
     /// Makes `mover` the only one that may write. Returns whether its permit is still valid.
     pub(super) fn start(&mut self, mover: MoverId, permitted: Incarnation, rules: Rules) -> bool {
-        if self.is_committed && rules.hold(Rule::CommitIsFinal) {
+        if self.is_committed && rules.enforce(Rule::CommitIsFinal) {
             return false;
         }
-        if permitted != self.incarnation && rules.hold(Rule::CheckPermit) {
+        if permitted != self.incarnation && rules.enforce(Rule::CheckPermit) {
             return false;
         }
         self.dismiss_mover();
@@ -99,7 +99,7 @@ impl Register {
 
     /// Each call of a mover checks this in the same script.
     pub(super) fn accepts(&self, mover: MoverId, rules: Rules) -> bool {
-        self.mover == Some(mover) || !rules.hold(Rule::FenceMovers)
+        self.mover == Some(mover) || !rules.enforce(Rule::FenceMovers)
     }
 
     pub(super) fn take_changed_key(&mut self) -> bool {
@@ -122,20 +122,21 @@ impl Register {
 
     /// Returns whether the switch is committed now.
     pub(super) fn commit(&mut self, rules: Rules) -> bool {
-        if self.hold.is_none() && rules.hold(Rule::CommitInHold) {
+        if self.hold.is_none() && rules.enforce(Rule::CommitInHold) {
             return false;
         }
         let has_confirmed = |member: &Member| {
-            if rules.hold(Rule::NumberHolds) {
+            if rules.enforce(Rule::NumberHolds) {
                 member.confirmed == self.hold
             } else {
                 member.confirmed.is_some()
             }
         };
-        if !self.members.iter().flatten().all(has_confirmed) && rules.hold(Rule::CommitConfirmed) {
+        if !self.members.iter().flatten().all(has_confirmed) && rules.enforce(Rule::CommitConfirmed)
+        {
             return false;
         }
-        if self.has_changed_key && rules.hold(Rule::CommitWithoutChangedKeys) {
+        if self.has_changed_key && rules.enforce(Rule::CommitWithoutChangedKeys) {
             return false;
         }
         *self = Self {
@@ -152,14 +153,14 @@ impl Register {
             return;
         }
         self.incarnation.0 += 1;
-        if rules.hold(Rule::WithdrawalFences) {
+        if rules.enforce(Rule::WithdrawalFences) {
             self.dismiss_mover();
         }
     }
 
     pub(super) fn remove_silent(&mut self, member: MemberId, rules: Rules) {
         self.members[member] = None;
-        if rules.hold(Rule::RestartAfterSilence) {
+        if rules.enforce(Rule::RestartAfterSilence) {
             self.dismiss_mover();
         }
     }

@@ -70,7 +70,7 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    pub(super) fn hold(self, rule: Rule) -> bool {
+    pub(super) fn enforce(self, rule: Rule) -> bool {
         self.without != Some(rule)
     }
 }

@@ -406,7 +406,7 @@ impl World {
                 pod.borrower()?.on_report_failed(report, rules);
             }
             PodStep::ConfirmHold => {
-                require(pod.command.is_none() || !rules.hold(Rule::DrainBeforeConfirming))?;
+                require(pod.command.is_none() || !rules.enforce(Rule::DrainBeforeConfirming))?;
                 pod.borrower()?.confirm_hold()?;
             }
             PodStep::ExpireLease => {
@@ -484,7 +484,7 @@ impl World {
             }
             MoverStep::SetHold => {
                 // The control only postpones the wait from the copy to the hold. That must not be enough.
-                require(rules.hold(Rule::WaitBeforeCopy) || !has_unknown_writer)?;
+                require(rules.enforce(Rule::WaitBeforeCopy) || !has_unknown_writer)?;
                 spend(&mut self.left.holds)?;
                 require(mover.set_hold(id, register, HoldId(self.left.holds), rules))?;
             }

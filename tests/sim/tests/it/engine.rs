@@ -64,18 +64,18 @@ const CONTROLS: &[Control<Rule>] = &[
     (Rule::NotBeforeEffective, 200, ALL, &[Edited]),
 ];
 
-/// Rules of runners. Their simulations have schedules with `runOn: AnyPod`.
+/// Rules of delegates. Their simulations have schedules with `runOn: AnyPod`.
 const RUNNERS: &[Control<Rule>] = &[
     (Rule::StartNeedsTicket, 500, ALL, ATTEMPTS),
     (Rule::StartOnce, 100, ALL, ATTEMPTS),
     (Rule::StartInTime, 2000, ALL, ATTEMPTS),
     (Rule::TicketsEndWithApp, 5000, ALL, ATTEMPTS),
     (Rule::ClaimerStarts, 500, ALL, &[OneCaller, OneAttempt]),
-    (Rule::RunnerRefuses, 100, ALL, ATTEMPTS),
+    (Rule::DelegateRefuses, 100, ALL, ATTEMPTS),
     (Rule::CheckAttempts, 100, ALL, &[NoneLost]),
     (Rule::CheckNeedsTicket, 500, ALL, ATTEMPTS),
     (Rule::RefusalIsFinal, 2000, ALL, ATTEMPTS),
-    (Rule::CancelByRunner, 2000, ALL, &[FinishedStaysFinished]),
+    (Rule::CancelByDelegate, 2000, ALL, &[FinishedStaysFinished]),
 ];
 
 /// Rules that keep each tick of a rare and long job.
@@ -188,8 +188,8 @@ fn all_invariants_hold_in_many_worlds() {
 
 #[test]
 #[ignore = "e2e"]
-fn all_invariants_hold_in_many_worlds_with_runners() {
-    run_worlds_with_runners(1_500);
+fn all_invariants_hold_in_many_worlds_with_delegates() {
+    run_worlds_with_delegates(1_500);
 }
 
 #[test]
@@ -372,7 +372,7 @@ fn every_rule_for_old_files_is_missed() {
     }
 }
 
-fn with_runners(rules: Rules) -> RuleSets {
+fn with_delegates(rules: Rules) -> RuleSets {
     RuleSets {
         engine: Some(rules),
         spreads: true,
@@ -381,17 +381,17 @@ fn with_runners(rules: Rules) -> RuleSets {
 }
 
 #[test]
-fn a_runner_that_knows_of_a_jump_of_the_clock_refuses_a_late_start() {
+fn a_delegate_that_knows_of_a_jump_of_the_clock_refuses_a_late_start() {
     let seed = 1_798_487_053_002_268;
-    let rules = with_runners(Rules::default());
+    let rules = with_delegates(Rules::default());
     let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
     assert!(found.is_none(), "{found:?}");
 }
 
 #[test]
-fn a_runner_that_cannot_know_of_a_jump_of_the_clock_breaks_no_invariant() {
+fn a_delegate_that_cannot_know_of_a_jump_of_the_clock_breaks_no_invariant() {
     let seed = 1_798_512_078_001_981;
-    let rules = with_runners(Rules::default());
+    let rules = with_delegates(Rules::default());
     let (_, found) = run_all(seed..seed + 1, None, rules, Check::All, |_| true, |_| {});
     assert!(found.is_none(), "{found:?}");
 }
@@ -404,11 +404,11 @@ fn a_former_leader_that_wakes_up_does_not_migrate_after_a_newer_release() {
     assert!(found.is_none(), "{found:?}");
 }
 
-fn run_worlds_with_runners(worlds: u64) {
+fn run_worlds_with_delegates(worlds: u64) {
     let (sum, found) = run_all(
         0..worlds,
         None,
-        with_runners(Rules::default()),
+        with_delegates(Rules::default()),
         Check::All,
         |_| true,
         |_| {},
@@ -420,12 +420,12 @@ fn run_worlds_with_runners(worlds: u64) {
         );
     }
     let Stats {
-        calls_of_runners,
+        calls_of_delegates,
         lost_starts,
         ..
     } = sum.stats;
     assert!(
-        calls_of_runners > 10 * worlds && lost_starts > worlds / 2,
+        calls_of_delegates > 10 * worlds && lost_starts > worlds / 2,
         "not much happened: {sum:?}"
     );
 }
@@ -518,7 +518,7 @@ fn every_rule_is_missed() {
         }
     }
     for (rule, worlds, profile, invariants) in RUNNERS {
-        let rules = with_runners(Rules::without(&[*rule]));
+        let rules = with_delegates(Rules::without(&[*rule]));
         if !missed(&format!("{rule:?}"), rules, *worlds, *profile, invariants) {
             unnoticed.push(format!("{rule:?}"));
         }

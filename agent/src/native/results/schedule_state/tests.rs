@@ -1,4 +1,4 @@
-use cabloy_crds::schedule_state::{Evaluation, Health, evaluate_report};
+use cabloy_crds::schedule_state::{Health, ScheduleHealth, evaluate_report};
 
 use super::*;
 
@@ -20,7 +20,7 @@ fn finish(record: &mut ScheduleRecord, tenant: &str, outcome: JobOutcome, second
 }
 
 /// Evaluates the record as a new leader does.
-fn evaluated(record: &mut ScheduleRecord, now: i64, next: i64) -> Evaluation {
+fn evaluated(record: &mut ScheduleRecord, now: i64, next: i64) -> ScheduleHealth {
     *record = serde_json::from_value(serde_json::json!(record)).unwrap();
     let observed = Observed {
         tenants: ["", "acme"].map(|tenant| (tenant.into(), None)).into(),

@@ -19,8 +19,8 @@ fn style(kind: ReceiverType, language: Language) -> Style<'static> {
     }
 }
 
-fn failure(message: &str) -> Item {
-    Item {
+fn failure(message: &str) -> AlertEntry {
+    AlertEntry {
         kind: Kind::Schedule,
         name: "nightly-report".to_owned(),
         state: State::Of(Health::Failed),
@@ -34,11 +34,11 @@ fn failure(message: &str) -> Item {
             tick: "2026-12-16T19:00:00Z".parse().unwrap(),
         }),
         zone: "Asia/Shanghai".to_owned(),
-        ..Item::default()
+        ..AlertEntry::default()
     }
 }
 
-fn sent(kind: ReceiverType, key: Option<&str>, items: &[Item]) -> (Message, Value) {
+fn sent(kind: ReceiverType, key: Option<&str>, items: &[AlertEntry]) -> (Message, Value) {
     let now = Timestamp::from_second(1_767_225_600).unwrap();
     let key = key.map(SecretString::from);
     let message = message(
@@ -56,10 +56,10 @@ fn sent(kind: ReceiverType, key: Option<&str>, items: &[Item]) -> (Message, Valu
 
 #[test]
 fn a_message_has_the_time_of_the_schedule_and_the_command() {
-    let ok = Item {
+    let ok = AlertEntry {
         name: "restock".to_owned(),
         state: State::Of(Health::Ok),
-        ..Item::default()
+        ..AlertEntry::default()
     };
     let items = [failure("connect\nECONNREFUSED"), ok];
     let command =
@@ -91,7 +91,7 @@ fn a_message_has_the_time_of_the_schedule_and_the_command() {
 fn a_long_message_fits_each_service_and_counts_the_rest() {
     for kind in [ReceiverType::WeCom, ReceiverType::Slack] {
         for text in ["库", "&", "<", "😀", "x"] {
-            let item = Item {
+            let item = AlertEntry {
                 description: Some(text.repeat(200)),
                 ..failure(&text.repeat(5_000))
             };
@@ -214,7 +214,7 @@ fn only_the_success_of_the_service_counts_as_delivered() {
 #[test]
 fn the_shards_of_a_schedule_share_a_line_and_hide_no_other_failure() {
     let text = |count| {
-        let shard = |index| Item {
+        let shard = |index| AlertEntry {
             name: format!("settle.{index}of64"),
             ..failure("no")
         };
@@ -233,7 +233,7 @@ fn the_shards_of_a_schedule_share_a_line_and_hide_no_other_failure() {
 
 #[test]
 fn equal_errors_share_a_line_and_the_rest_is_returned() {
-    let item = |index| Item {
+    let item = |index| AlertEntry {
         name: format!("job-{index:03}"),
         description: None,
         ..failure("down")
@@ -252,12 +252,12 @@ fn equal_errors_share_a_line_and_the_rest_is_returned() {
 #[test]
 fn ok_names_the_failed_ticks_that_remain() {
     let ranges = json!({"ranges": [{"first": "2026-12-10T19:00:00Z", "last": "2026-12-12T19:00:00Z", "ticks": 3}]});
-    let ok = Item {
+    let ok = AlertEntry {
         name: "pay".to_owned(),
         state: State::Of(Health::Ok),
         zone: "Asia/Shanghai".to_owned(),
         failed_ticks: serde_json::from_value(ranges).unwrap(),
-        ..Item::default()
+        ..AlertEntry::default()
     };
     assert_eq!(
         style(ReceiverType::Slack, Language::En).text(&[ok]),
@@ -326,7 +326,7 @@ fn a_failure_mentions_the_people_of_the_resource_and_names_the_environment() {
             (State::Of(Health::Ok), false),
             (State::Connected, false),
         ] {
-            let items = [Item {
+            let items = [AlertEntry {
                 state,
                 ..failure("<!here>")
             }];
@@ -400,12 +400,12 @@ fn each_line_links_to_its_page_in_the_dashboard() {
             "pods",
         ),
     ] {
-        let item = Item {
+        let item = AlertEntry {
             kind,
             name: name.into(),
             state: State::Of(health),
             tick,
-            ..Item::default()
+            ..AlertEntry::default()
         };
         let text = style.text(&[item]);
         let link = format!("  https://ops/cabloy/prod_shop/{page}");

@@ -20,7 +20,7 @@ use crate::app::{
 const NEWER_REVISION_INTERVAL_MS: u64 = 5_000;
 
 /// What the result of a call means for its run.
-pub(super) struct Evaluation {
+pub(super) struct RunEffect {
     pub(super) outcome: Outcome,
     /// Higher token that the app has seen.
     pub(super) higher_token: Option<u64>,
@@ -31,8 +31,8 @@ pub(super) struct Evaluation {
 impl OpenCall {
     /// Adds to the result what the target cannot know: whether the pod drains, the app has ended, or the revision is
     /// outdated. If the app has seen a higher fencing token, the election moves above it.
-    pub(super) async fn evaluate(&self, result: CallResult, started: Timestamp) -> Evaluation {
-        let pod = &self.runner.runs.pod;
+    pub(super) async fn evaluate(&self, result: CallResult, started: Timestamp) -> RunEffect {
+        let pod = &self.caller.runs.pod;
         if let Some(highest) = result.higher_token {
             tracing::warn!(id = self.id, highest, "the app has seen a higher token");
             if let Some(elector) = pod.elector() {
@@ -41,7 +41,7 @@ impl OpenCall {
         }
 
         let mut outcome = Outcome {
-            at: self.runner.now(),
+            at: self.caller.now(),
             ..result.outcome
         };
         let is_request = self.calls_local_app() && !self.call.target.is_command();
@@ -77,7 +77,7 @@ impl OpenCall {
             outcome.retry_after_ms = Some(NEWER_REVISION_INTERVAL_MS);
         }
 
-        Evaluation {
+        RunEffect {
             outcome,
             higher_token: result.higher_token,
             needs_newer_revision,
@@ -93,7 +93,7 @@ impl OpenCall {
             return false;
         }
 
-        let is_draining = *self.runner.runs.pod.draining.borrow();
+        let is_draining = *self.caller.runs.pod.draining.borrow();
         match outcome.reason.as_str() {
             UNCLEAR_ANSWER => app_restarted,
             UNAVAILABLE => is_draining,

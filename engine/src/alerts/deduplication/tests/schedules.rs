@@ -140,10 +140,10 @@ fn a_line_names_the_log_only_of_a_finished_run_that_the_app_has_got() {
         (Health::Unknown, "StartupSilent", false),
         (Health::Missed, "", false),
     ] {
-        let item = Item {
+        let item = AlertEntry {
             state: State::Of(health),
             reason: reason.to_owned(),
-            ..Item::default()
+            ..AlertEntry::default()
         };
         assert_eq!(item.is_failed_run(), has_log, "{reason}");
     }

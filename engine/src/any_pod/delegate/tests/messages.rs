@@ -1,27 +1,27 @@
-//! Discoveries, checks and cancellations reach a runner in any order (R1 to R4).
+//! Discoveries, checks and cancellations reach a delegate in any order (R1 to R4).
 
 use super::*;
 use crate::runs::OutcomeKind;
 
-/// A runner whose own time of day is wrong.
+/// A delegate whose own time of day is wrong.
 struct Pod {
-    runner: Runner,
+    delegate: Delegate,
     file: AgentFile,
     clock: Instant,
     is_ready: bool,
 }
 
 impl Pod {
-    /// Creates a runner that has issued ticket 1 at second 100 of the leader.
+    /// Creates a delegate that has issued ticket 1 at second 100 of the leader.
     fn new() -> Self {
         let member = Member {
-            process: "runner".to_owned(),
+            process: "delegate".to_owned(),
             pod: "web-1".to_owned(),
             uid: "u".to_owned(),
             ..Member::default()
         };
         let mut pod = Self {
-            runner: Runner::new(member, Rules::default()),
+            delegate: Delegate::new(member, Rules::default()),
             file: file(),
             clock: Instant::default(),
             is_ready: true,
@@ -34,8 +34,8 @@ impl Pod {
         self.clock = self.clock + Duration::from_millis(ms);
     }
 
-    fn handle(&mut self, message: Message) -> Option<RunnerAction> {
-        let context = RunnerContext {
+    fn handle(&mut self, message: Message) -> Option<DelegateAction> {
+        let context = DelegateContext {
             clock: self.clock,
             now: at(0),
             file: &self.file,
@@ -43,10 +43,10 @@ impl Pod {
             capabilities: Capabilities::ALL,
             is_failing: false,
         };
-        self.runner.handle(context, message)
+        self.delegate.handle(context, message)
     }
 
-    /// Returns the ticket with which the runner answers a discovery.
+    /// Returns the ticket with which the delegate answers a discovery.
     fn discover(&mut self, leader: &str, second: i64) -> Option<u64> {
         let discovery = Message::Discovery {
             leader: leader.to_owned(),
@@ -54,7 +54,7 @@ impl Pod {
         };
         assert!(!discovery.is_for_leader());
         let action = self.handle(discovery)?;
-        let RunnerAction::Send(Envelope {
+        let DelegateAction::Send(Envelope {
             to,
             message: Message::Available(answer),
         }) = action
@@ -68,7 +68,7 @@ impl Pod {
     #[track_caller]
     fn refusal(&mut self, message: Message) -> Outcome {
         match self.handle(message) {
-            Some(RunnerAction::Refuse { outcome, .. }) => outcome,
+            Some(DelegateAction::Refuse { outcome, .. }) => outcome,
             other => panic!("{other:?}"),
         }
     }
@@ -92,10 +92,10 @@ fn cancel() -> Message {
 fn a_ready_pod_answers_each_discovery_of_another_agent_once() {
     let mut pod = Pod::new();
     assert_eq!(pod.discover("leader", 100), None);
-    assert_eq!(pod.discover("runner", 101), None);
+    assert_eq!(pod.discover("delegate", 101), None);
     pod.wait(2_000);
     assert_eq!(pod.discover("next", 102), Some(2));
-    assert_eq!(pod.runner.last_answer(), Some(pod.clock));
+    assert_eq!(pod.delegate.last_answer(), Some(pod.clock));
     pod.is_ready = false;
     assert_eq!(pod.discover("next", 103), None);
 }
@@ -111,7 +111,10 @@ fn a_check_refuses_an_attempt_for_good_unless_it_has_started() {
     assert_eq!((pod.handle(run()), pod.handle(check())), (None, None));
 
     let mut pod = Pod::new();
-    assert!(matches!(pod.handle(run()), Some(RunnerAction::Call { .. })));
+    assert!(matches!(
+        pod.handle(run()),
+        Some(DelegateAction::Call { .. })
+    ));
     assert_eq!(pod.handle(check()), None);
 }
 
@@ -132,7 +135,7 @@ fn a_cancellation_closes_a_call_and_prevents_one_that_has_not_started() {
     pod.handle(run());
     assert_eq!(
         pod.handle(cancel()),
-        Some(RunnerAction::Cancel(nonce("runner", 1, "x")))
+        Some(DelegateAction::Cancel(nonce("delegate", 1, "x")))
     );
 
     let mut pod = Pod::new();
@@ -146,7 +149,7 @@ fn a_pod_that_has_not_been_ready_since_its_ticket_refuses_the_attempt() {
     unready.is_ready = false;
 
     let mut recovered = Pod::new();
-    let Envelope { to, message } = recovered.runner.withdraw().unwrap();
+    let Envelope { to, message } = recovered.delegate.withdraw().unwrap();
     assert_eq!(to.as_deref(), Some("leader"));
     assert!(message.is_for_leader());
     assert_eq!(
@@ -155,7 +158,7 @@ fn a_pod_that_has_not_been_ready_since_its_ticket_refuses_the_attempt() {
             uid: "u".to_owned()
         }
     );
-    assert_eq!(recovered.runner.withdraw(), None);
+    assert_eq!(recovered.delegate.withdraw(), None);
 
     for mut pod in [unready, recovered] {
         assert_eq!(&*pod.refusal(run()).message, "pod web-1 is not ready");

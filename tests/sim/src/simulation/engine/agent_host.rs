@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cabloy_crds::agent_config::AgentFile;
 use cabloy_crds::agent_status::ScheduleStatus;
-use cabloy_engine::any_pod::{self, Member, Runner};
+use cabloy_engine::any_pod::{self, Delegate, Member};
 use cabloy_engine::config_version::VersionMonitor;
 use cabloy_engine::core::{
     Action, CallRequest, Config, Core, EngineUpdate, Event, OpId, StepContext, Success,
@@ -48,7 +48,7 @@ const MAX_SLEEP: u64 = 5000 * MS;
 pub(crate) struct AgentHost {
     term: Option<Term>,
     pub(super) gate: StartupGate,
-    pub(super) runner: Runner,
+    pub(super) delegate: Delegate,
     pub(super) copy: LedgerCopy,
     pub(super) signs: HeartbeatMonitor,
     pub(super) knows_leader: bool,
@@ -120,7 +120,7 @@ impl AgentHost {
             copy: LedgerCopy::default(),
             signs: HeartbeatMonitor::default(),
             knows_leader: false,
-            runner: Runner::new(member.clone(), rules),
+            delegate: Delegate::new(member.clone(), rules),
             gate: StartupGate::with_rules(member, RuntimeEnvironment::Pod(program.hash(1)), rules),
             file,
             version: 0,
@@ -174,7 +174,7 @@ impl AgentHost {
     fn reset(&mut self, member: Member) {
         self.gate = StartupGate::with_rules(member.clone(), self.environment(), self.rules);
         self.gate.set_pod_created(self.created);
-        self.runner = Runner::new(member, self.rules);
+        self.delegate = Delegate::new(member, self.rules);
         (
             self.term,
             self.offset,
@@ -188,7 +188,7 @@ impl AgentHost {
         self.questions.clear();
     }
 
-    /// Takes the leader's time of day for the calls of a runner. An engine keeps that of its term.
+    /// Takes the leader's time of day for the calls of a delegate. An engine keeps that of its term.
     pub(super) fn follow_time(&mut self, offset: i128) {
         if self.term.is_none() {
             self.offset = offset;
@@ -674,7 +674,7 @@ impl Simulation {
         let (EngineRequest::Gate(read), Ok(found)) = (asked, found) else {
             return self.gate_step(pod);
         };
-        let confirms = self.hosts[pod].rules.hold(Rule::ConfirmReads);
+        let confirms = self.hosts[pod].rules.enforce(Rule::ConfirmReads);
         let is_known = |record: &Record| deciding_result(record).is_none() || !confirms;
         let (known, others): (Vec<_>, Vec<_>) = found.into_iter().partition(is_known);
         let is_missing = |id: &String| others.iter().all(|record| record.id != *id);
@@ -815,7 +815,7 @@ impl Simulation {
         nonce: String,
         outcome: Option<Outcome>,
     ) -> Result<(), Violation> {
-        // The calls of a runner are not those of this agent's engine.
+        // The calls of a delegate are not those of this agent's engine.
         if any_pod::ticket(&nonce).is_some() {
             return Ok(());
         }
@@ -907,7 +907,7 @@ impl Simulation {
             .term
             .as_ref()
             .is_some_and(|term| term.token == token);
-        if !leads && !self.hosts[pod].rules.hold(Rule::RecordAlways) {
+        if !leads && !self.hosts[pod].rules.enforce(Rule::RecordAlways) {
             self.hosts[pod].end_call(nonce);
             return Ok(());
         }

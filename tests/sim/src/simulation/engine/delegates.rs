@@ -1,7 +1,7 @@
-//! Runs on other pods than the leader's: the messages on their way, and each agent's runner (`agent/src/runs/runner.rs`).
+//! Runs on other pods than the leader's: the messages on their way, and each agent's delegate (`agent/src/runs/delegate.rs`).
 
 use cabloy_engine::any_pod::{
-    self, Envelope, Message, RunnerAction, RunnerContext, TICKET_LIFETIME,
+    self, DelegateAction, DelegateContext, Envelope, Message, TICKET_LIFETIME,
 };
 use cabloy_engine::core::Event;
 use cabloy_engine::result_write::ResultWrite;
@@ -14,7 +14,7 @@ use crate::clock::MS;
 use crate::invariants::Violation;
 use crate::simulation::{PodId, Simulation, nanos};
 
-/// Copies in a thousand that arrive when the runner has forgotten their ticket.
+/// Copies in a thousand that arrive when the delegate has forgotten their ticket.
 const VERY_LATE: u64 = 30;
 
 /// Messages about attempts in a thousand that are late on all nodes. Later messages overtake them.
@@ -131,7 +131,7 @@ impl Simulation {
             self.log_event(|| format!("a{pod} gets {message:?}"));
         }
         let file = self.hosts[pod].file.clone();
-        let context = RunnerContext {
+        let context = DelegateContext {
             clock: self.pods[pod].clock.read(self.now),
             now: self.time_by_masters(pod),
             file: &file,
@@ -139,8 +139,8 @@ impl Simulation {
             is_failing: false,
             capabilities: cabloy_engine::startup::Capabilities::ALL,
         };
-        match self.hosts[pod].runner.handle(context, *message) {
-            Some(RunnerAction::Send(envelope)) => {
+        match self.hosts[pod].delegate.handle(context, *message) {
+            Some(DelegateAction::Send(envelope)) => {
                 if let Message::Available(answer) = &envelope.message {
                     let offset =
                         answer.discovery_at.as_nanosecond() - i128::from(context.clock.as_nanos());
@@ -148,17 +148,17 @@ impl Simulation {
                 }
                 self.publish_message(pod, envelope);
             }
-            Some(RunnerAction::Call {
+            Some(DelegateAction::Call {
                 request,
                 token,
                 now,
             }) => {
-                self.outcome.stats.calls_of_runners += 1;
+                self.outcome.stats.calls_of_delegates += 1;
                 self.hosts[pod]
                     .follow_time(now.as_nanosecond() - i128::from(context.clock.as_nanos()));
                 self.call(pod, &request, Some(token))?;
             }
-            Some(RunnerAction::Cancel(nonce)) => {
+            Some(DelegateAction::Cancel(nonce)) => {
                 let call = self.hosts[pod]
                     .calls()
                     .find(|call| call.attempt.nonce == nonce)
@@ -167,7 +167,7 @@ impl Simulation {
                     self.cancel(pod, call.id, &call.attempt)?;
                 }
             }
-            Some(RunnerAction::Refuse {
+            Some(DelegateAction::Refuse {
                 id,
                 attempt,
                 outcome,
@@ -195,16 +195,16 @@ impl Simulation {
         host.gate.is_open() && !host.app.down && !self.pods[pod].drains
     }
 
-    /// Withdraws the runner of a pod that is not ready.
+    /// Withdraws the delegate of a pod that is not ready.
     pub(super) fn readiness_changes(&mut self, pod: PodId) {
         if !self.takes_runs(pod)
-            && let Some(envelope) = self.hosts[pod].runner.withdraw()
+            && let Some(envelope) = self.hosts[pod].delegate.withdraw()
         {
             self.publish_message(pod, envelope);
         }
     }
 
-    /// Notifies the leader of a result that a runner has recorded.
+    /// Notifies the leader of a result that a delegate has recorded.
     pub(super) fn report_to_leader(
         &mut self,
         pod: PodId,
@@ -219,13 +219,13 @@ impl Simulation {
             output: None,
             stale: None,
         };
-        if let Some(envelope) = self.hosts[pod].runner.to_leader(message) {
+        if let Some(envelope) = self.hosts[pod].delegate.to_leader(message) {
             self.publish_message(pod, envelope);
         }
     }
 
     /// Returns whether the nonce has the ticket of a process that has ended.
-    pub(super) fn has_dead_runner(&self, nonce: &str) -> bool {
+    pub(super) fn has_dead_delegate(&self, nonce: &str) -> bool {
         let mut pods = self.pods.iter().enumerate();
         any_pod::ticket(nonce).is_some_and(|(process, _)| {
             !pods.any(|(id, pod)| pod.alive && nonces(id, pod.process) == process)

@@ -74,7 +74,7 @@ pub(crate) enum ScheduledEvent {
         nonce: String,
         answer: QueryAnswer,
     },
-    /// A message of a leader or a runner reaches a pod.
+    /// A message of a leader or a delegate reaches a pod.
     Arrives { pod: PodId, message: Box<Message> },
     /// An agent reads such a message.
     Message {

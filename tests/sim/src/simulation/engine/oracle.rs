@@ -46,7 +46,7 @@ pub(crate) struct RunOracle {
     sent: BTreeMap<String, u64>,
     /// Nonces of claims, with the agent that sent them and the time.
     senders: BTreeMap<String, (PodId, u32, Time)>,
-    /// Nonce of the last attempt that was claimed for a runner, by run.
+    /// Nonce of the last attempt that was claimed for a delegate, by run.
     assigned: BTreeMap<String, String>,
     /// Time of day minus each pod's own clock, by the last discovery that it has answered.
     pub(super) roll_offsets: BTreeMap<PodId, i128>,
@@ -474,7 +474,7 @@ impl Simulation {
     }
 
     /// Returns whether the caller's clock has kept pace with the masters since the claim. Otherwise it may call when the
-    /// deadline has passed for everyone else. Only the caller's clock counts: a runner must refuse the late start of a
+    /// deadline has passed for everyone else. Only the caller's clock counts: a delegate must refuse the late start of a
     /// leader that has slept.
     fn keeps_time(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let sender = self.run_oracle.senders.get(&start.attempt.nonce);
@@ -484,7 +484,7 @@ impl Simulation {
 
     /// Returns whether the masters' time has jumped past the deadline since the claim, and nothing has shown that to the
     /// caller yet. It cannot distinguish this from a world without the jump. A leader learns the time from each reply,
-    /// and a runner only from a discovery.
+    /// and a delegate only from a discovery.
     fn misses_jump(&mut self, pod: PodId, start: &CallRequest) -> bool {
         let nonce = &start.attempt.nonce;
         let deadline = start.attempt.deadline;
@@ -508,7 +508,7 @@ impl Simulation {
         self.is_past(deadline) || start.attempt.deadline < deadline && self.races_deadline(start)
     }
 
-    /// If clocks drift beyond the bound, a runner may still start in the moment in which the leader sees the deadline.
+    /// If clocks drift beyond the bound, a delegate may still start in the moment in which the leader sees the deadline.
     /// The leader's next attempt may then run, or have ended already.
     fn races_deadline(&mut self, start: &CallRequest) -> bool {
         let distance = self.now_by_median() - start.attempt.deadline.as_nanosecond();
@@ -901,7 +901,7 @@ impl Simulation {
         };
         let assigned = self.run_oracle.assigned.get(&id);
         let may_be_lost =
-            assigned.is_some_and(|nonce| self.has_dead_runner(nonce) || has_dead_claimer(nonce));
+            assigned.is_some_and(|nonce| self.has_dead_delegate(nonce) || has_dead_claimer(nonce));
         let run = self.run_oracle.runs.entry(id).or_default();
         run.over = Some(result.verdict);
         // If an agent is killed before it records a 404, no agent can know that the app has done nothing.

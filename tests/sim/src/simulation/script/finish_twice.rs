@@ -23,8 +23,8 @@ pub(super) const STEPS: &[ScriptStep] = &[
                 && (0..3).all(|node| world.has_claim(node, RUN))
         },
         then: |world, actors| {
-            world.hold(Stream::records(actors.other, actors.witness));
-            world.hold(Stream::records(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.witness));
+            world.delay(Stream::records(actors.other, actors.third));
             let Some(attempt) = world.pods[actors.leader].records.get(RUN) else {
                 return Ok(());
             };
@@ -45,7 +45,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
     ScriptStep {
         when: |world, actors| world.nodes[actors.forgetful].intact,
         then: |world, actors| {
-            world.hold(Stream::records(actors.other, actors.forgetful));
+            world.delay(Stream::records(actors.other, actors.forgetful));
             world.release(Stream::records(actors.other, actors.witness));
             Ok(())
         },

@@ -17,17 +17,17 @@ pub(super) const STEPS: &[ScriptStep] = &[
             world.works(actors.leader) && (0..3).all(|node| world.has_claim(node, TASK_RUN))
         },
         then: |world, actors| {
-            world.hold(Stream::records(actors.leader, actors.witness));
-            world.hold(Stream::records(actors.leader, actors.third));
+            world.delay(Stream::records(actors.leader, actors.witness));
+            world.delay(Stream::records(actors.leader, actors.third));
             Ok(())
         },
     },
     ScriptStep {
         when: |world, actors| world.has_result(actors.forgetful, TASK_RUN),
         then: |world, actors| {
-            world.hold(Stream::locks(actors.other, actors.third));
-            world.hold(Stream::records(actors.other, actors.third));
-            world.hold(Stream::records(actors.other, actors.witness));
+            world.delay(Stream::locks(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.witness));
             world.pause_process(actors.leader, STEP_TIMEOUT * nanos(world.plan.ttl));
             world.offer_locks(actors.other, &[actors.forgetful, actors.witness])
         },

@@ -11,17 +11,17 @@ pub(super) const STEPS: &[ScriptStep] = &[
     ScriptStep {
         when: |_, _| true,
         then: |world, actors| {
-            world.hold(Stream::records(actors.leader, actors.witness));
-            world.hold(Stream::records(actors.leader, actors.third));
+            world.delay(Stream::records(actors.leader, actors.witness));
+            world.delay(Stream::records(actors.leader, actors.third));
             world.claim_run(actors.leader, RUN).map(|_| ())
         },
     },
     ScriptStep {
         when: |world, actors| world.has_claim(actors.forgetful, RUN),
         then: |world, actors| {
-            world.hold(Stream::locks(actors.other, actors.third));
-            world.hold(Stream::records(actors.other, actors.third));
-            world.hold(Stream::records(actors.other, actors.witness));
+            world.delay(Stream::locks(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.witness));
             world.offer_locks(actors.other, &[actors.forgetful, actors.witness])
         },
     },

@@ -19,7 +19,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
             world.works(actors.leader) && (0..3).all(|node| world.has_claim(node, TASK_RUN))
         },
         then: |world, actors| {
-            (0..3).for_each(|node| world.hold(Stream::records(actors.leader, node)));
+            (0..3).for_each(|node| world.delay(Stream::records(actors.leader, node)));
             world.offer_locks(actors.other, &[0, 1, 2])
         },
     },
@@ -39,7 +39,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
     ScriptStep {
         when: |world, actors| world.pods[actors.other].may_claim(world.now),
         then: |world, actors| {
-            world.hold(Stream::records(actors.other, actors.third));
+            world.delay(Stream::records(actors.other, actors.third));
             world.release(Stream::records(actors.leader, actors.forgetful));
             Ok(())
         },

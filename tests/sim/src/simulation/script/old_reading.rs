@@ -15,7 +15,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
         when: |world, actors| world.works(actors.leader),
         then: |world, actors| {
             world.replace_pod(actors.leader, 1);
-            world.hold_readings();
+            world.delay_readings();
             Ok(())
         },
     },

@@ -14,8 +14,8 @@ pub(super) const STEPS: &[ScriptStep] = &[
     ScriptStep {
         when: |_, _| true,
         then: |world, actors| {
-            world.hold(Stream::locks(actors.leader, actors.witness));
-            world.hold(Stream::records(actors.leader, actors.witness));
+            world.delay(Stream::locks(actors.leader, actors.witness));
+            world.delay(Stream::records(actors.leader, actors.witness));
             world.offer_locks(actors.other, &[actors.forgetful, actors.witness])
         },
     },

@@ -33,14 +33,14 @@ pub(super) const STEPS: &[ScriptStep] = &[
     ScriptStep {
         when: |world, actors| world.is_marked(actors.forgetful),
         then: |world, actors| {
-            world.hold(Stream::records(actors.leader, actors.forgetful));
+            world.delay(Stream::records(actors.leader, actors.forgetful));
             Ok(())
         },
     },
     ScriptStep {
         when: seed_is_held,
         then: |world, actors| {
-            world.hold(Stream::locks(actors.leader, actors.forgetful));
+            world.delay(Stream::locks(actors.leader, actors.forgetful));
             Ok(())
         },
     },
@@ -51,7 +51,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
             })
         },
         then: |world, actors| {
-            world.hold(Stream::records(actors.leader, actors.forgetful).back());
+            world.delay(Stream::records(actors.leader, actors.forgetful).back());
             let others = [actors.witness, actors.third];
             actors.op = world.unheard(actors.leader, &others, |world| {
                 world.claim_run(actors.leader, RUN)
@@ -64,7 +64,7 @@ pub(super) const STEPS: &[ScriptStep] = &[
         when: |world, actors| world.has_claim(actors.forgetful, RUN),
         then: |world, actors| {
             world.inject(Fault::Flush, actors.leader, actors.forgetful)?;
-            world.hold(Stream::records(actors.leader, actors.forgetful));
+            world.delay(Stream::records(actors.leader, actors.forgetful));
             world.release(Stream::locks(actors.leader, actors.forgetful));
             Ok(())
         },
@@ -73,8 +73,8 @@ pub(super) const STEPS: &[ScriptStep] = &[
         when: seed_is_held,
         then: |world, actors| {
             // The leader must not learn of the new incarnation before the claim has reached the witness.
-            world.hold(Stream::locks(actors.leader, actors.forgetful));
-            world.hold(Stream::records(actors.leader, actors.third));
+            world.delay(Stream::locks(actors.leader, actors.forgetful));
+            world.delay(Stream::records(actors.leader, actors.third));
             world.release(Stream::records(actors.leader, actors.forgetful).back());
             Ok(())
         },
