@@ -5,9 +5,10 @@ FROM docker.io/library/rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 # .dockerignore excludes the code of these crates. Cargo needs at least an empty file.
-RUN for crate in tests tests/fuzz tests/sim tests/testkit tests/workspace-hack; do \
+RUN for crate in tests tests/fuzz tests/sim tests/testkit tests/tools/workspace-hack; do \
         mkdir -p $crate/src && touch $crate/src/lib.rs; \
     done; \
+    mkdir tests/e2e && touch tests/e2e/main.rs; \
     for crate in bench bench/elector; do mkdir -p $crate/src && touch $crate/src/main.rs; done
 # The lock keeps builds for two platforms apart.
 RUN --mount=type=cache,id=cabloy-cargo-registry,target=/usr/local/cargo/registry \

@@ -32,7 +32,7 @@ test-unit:
 test-integration:
 	CI=true tests/run.sh --test '*'
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
-	node --test --test-reporter=spec --test-timeout=180000 $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs))
+	node --test --test-reporter=spec --test-timeout=180000 $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs tests/tools/*/*.test.mjs))
 
 # Nothing is drawn, so that a failure has to do with the change. Tests have timeouts, so the parts run one after another.
 # WITHOUT='e2e-simulator e2e-operations' leaves some out. CONTRIBUTING.md says which change calls for which part.
@@ -121,7 +121,7 @@ nightly-old-redis: build
 	done
 nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
-# conda-forge lacks this version, so it is compiled from tests/kube.
+# conda-forge lacks this version, so it is compiled from tests/tools/kube.
 nightly-newest-kubernetes: build
 	CABLOY_KUBERNETES=1.37.4 target/debug/cabloy-test-cluster prepare --suite e2e
 	CABLOY_KUBERNETES=1.37.4 $(ignored) --profile nightly platforms::
@@ -155,10 +155,10 @@ nightly-file-version: build
 nightly-newest-cabloy4: export CABLOY_V4_PROJECT = $(CURDIR)/target/newest/cabloy-v4
 nightly-newest-vona: export CABLOY_VONA_BUILD = $(CURDIR)/target/newest/vona
 nightly-newest-cabloy4:
-	tests/cabloy-v4/new-project.sh $(CABLOY_V4_PROJECT)
+	tests/apps/cabloy-v4/new-project.sh $(CABLOY_V4_PROJECT)
 	$(MAKE) --no-print-directory nightly-operations-cabloy4
 nightly-newest-vona:
-	tests/vona/new-project.sh $(CABLOY_VONA_BUILD)
+	tests/apps/vona/new-project.sh $(CABLOY_VONA_BUILD)
 	$(MAKE) --no-print-directory nightly-operations-vona
 nightly-operations-generic:
 	$(MAKE) --no-print-directory operations MINUTES=$(APP_MINUTES) SEED=$(NIGHT) OPERATIONS=--generic
@@ -206,9 +206,9 @@ tests/%/node_modules/.package-lock.json: tests/%/package-lock.json
 	npm ci --prefix tests/$* --ignore-scripts --no-audit --no-fund
 
 # It is a report, and no gate. CRATES=redlock selects some.
-CRATES ?= crds plan engine redlock
+CRATES ?= crds model diagnosis plan engine redlock
 coverage: ## Lists the conditions and lines of the crates without I/O that no unit test reaches.
-	@tests/coverage/run.sh $(CRATES)
+	@tests/tools/coverage/run.sh $(CRATES)
 
 # Changes each line of the crates without I/O that differs from commit SINCE, and lists the changes that no unit test
 # notices. MUTANTS=--help lists all options.
@@ -284,7 +284,7 @@ measured-fleet = cabloy-agent cabloy-operator
 # The API server gets a present etcd, as in a real cluster. With that of conda-forge, it serves no list from its cache.
 bench: setup ## Compares speed and memory of agent and operator with their alternatives.
 	cargo build --workspace --locked --profile optimized --bins
-	go -C tests/kube build -o $(CURDIR)/target/bench-assets/ ./etcd
+	go -C tests/tools/kube build -o $(CURDIR)/target/bench-assets/ ./etcd
 	$(if $(filter cabloy-agent,$(MEASURED)),agent/release.sh $(filter-out cabloy-bench-elector,$(MEASURED)))
 	$(if $(filter cabloy-bench-elector,$(MEASURED)),cargo build --release --locked -p cabloy-bench-elector)
 	@RUST_BACKTRACE=0 KUBEBUILDER_ASSETS=$${KUBEBUILDER_ASSETS:-target/bench-assets} target/optimized/cabloy-bench $(WHAT) $(BENCH)
@@ -310,7 +310,7 @@ publish: ## Pushes and signs the images and the chart in target/dist.
 	REGISTRY=$(REGISTRY) packaging/publish.sh
 
 crds: ## Writes the CRD from its types, and the chart's copy of it.
-	cargo run -p cabloy-crds --features crd --bin crdgen > target/cabloyclusters.yaml
+	cargo run -p cabloy-crds --bin crdgen > target/cabloyclusters.yaml
 	cp target/cabloyclusters.yaml crds/cabloyclusters.yaml
 	cp target/cabloyclusters.yaml charts/cabloy-operator/files/cabloyclusters.yaml
 

@@ -8,7 +8,7 @@ updates:
       crates: {patterns: ["*"], update-types: [minor, patch]}
   - package-ecosystem: npm
     # The other folders pin the versions that the frameworks use, or that a test compares us with.
-    directories: [/tests/dashboard, /tests/docs, /tests/lint, /tests/monitoring, /tests/vona, /tests/cabloy-v4]
+    directories: [/tests/dashboard, /tests/docs, /tests/lint, /tests/monitoring, /tests/apps/vona, /tests/apps/cabloy-v4]
     schedule: {interval: weekly}
     ignore:
       # Its next major versions belong to Vona, not to CabloyJS 4.

@@ -103,7 +103,7 @@ class Switchover {
 }
 
 /**
- * Returns the switchovers of this process by the rule of plan/src/build/switchovers/registers.rs. Throws if the process
+ * Returns the switchovers of this process by the rule of crates/plan/src/build/switchovers/registers.rs. Throws if the process
  * must not use Redis yet.
  * @param {Boot} boot
  * @param {LeaderFile} file

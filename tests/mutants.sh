@@ -15,6 +15,6 @@ command -v cargo-mutants >/dev/null || cargo install --locked --debug --root "$t
 
 export CARGO_MUTANTS_JOBS="${CARGO_MUTANTS_JOBS:-2}"
 mkdir -p target
-git diff --src-prefix=a/ --dst-prefix=b/ "$since" -- crds engine plan redlock >target/mutants.diff
+git diff --src-prefix=a/ --dst-prefix=b/ "$since" -- crates crds >target/mutants.diff
 # The options of cargo-mutants are in .cargo/mutants.toml. A random order makes an interrupted run a fair sample.
 exec cargo mutants --workspace --in-diff target/mutants.diff --output target --shuffle "$@"

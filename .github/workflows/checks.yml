@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-node@v5
         with: {node-version: 26}
       - uses: actions/setup-go@v6
-        with: {go-version: "1.27", cache-dependency-path: tests/kube/go.sum}
+        with: {go-version: "1.27", cache-dependency-path: tests/tools/kube/go.sum}
       - run: brew install micromamba
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2

@@ -32,7 +32,7 @@ jobs:
       - run: npm install --global pnpm@11
         if: inputs.target == 'nightly-newest-vona'
       - uses: actions/setup-go@v6
-        with: {go-version: "1.27", cache-dependency-path: tests/kube/go.sum}
+        with: {go-version: "1.27", cache-dependency-path: tests/tools/kube/go.sum}
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: git config --global safe.directory '*'
@@ -50,7 +50,7 @@ jobs:
           path: |
             /tmp/cache/cabloy/*
             !/tmp/cache/cabloy/images
-          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'tests/releases/README.md', 'tests/lint/run.sh', 'tests/*/go.sum', 'tests/**/package-lock.json') }}
+          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'tests/releases/README.md', 'tests/lint/run.sh', 'tests/**/go.sum', 'tests/**/package-lock.json') }}
       - run: make "$TARGET"
         env:
           TARGET: ${{ inputs.target }}

@@ -32,11 +32,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{self, Header, Health, HttpTarget};
-use cabloy_crds::agent_status::AppFailure;
-use cabloy_crds::enums::{Framework, Method};
-use cabloy_crds::names::ECHO_PATH;
-use cabloy_crds::request_path;
+use cabloy_model::enums::{Framework, Method};
+use cabloy_model::files::agent_config::target::{Header, HttpTarget};
+use cabloy_model::files::agent_config::{self, Health};
+use cabloy_model::names::ECHO_PATH;
+use cabloy_model::reports::agent_status::AppFailure;
+use cabloy_model::syntax::request_path;
 use http::header::{self, HeaderMap, HeaderValue};
 use http::{Request, StatusCode};
 use http_body_util::Full;
@@ -471,7 +472,7 @@ impl AppClient {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_config::Target;
+    use cabloy_model::files::agent_config::target::Target;
     use http::HeaderMap;
     use serde_json::json;
     use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};

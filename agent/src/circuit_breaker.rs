@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use clap::ValueEnum;
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::time::Duration;
 
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing_subscriber::EnvFilter;

@@ -14,10 +14,10 @@ use cabloy_agent::native::queues::job_data;
 use cabloy_agent::pod::Identity;
 use cabloy_agent::pod::drain_socket;
 use cabloy_agent::roles::probe_command::{self, Probe};
-use cabloy_crds::agent_config::HostPort;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::names::{AGENT_PORT, CONFIG_DIR, NOTIFY_DIR, SECRETS_DIR, STATE_DIR};
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::names::{AGENT_PORT, CONFIG_DIR, NOTIFY_DIR, SECRETS_DIR, STATE_DIR};
+use cabloy_model::redis_client::HostPort;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -51,7 +51,7 @@ enum Command {
         #[arg(long, env = "CABLOY_CONFIG_DIR", default_value = CONFIG_DIR)]
         config_dir: PathBuf,
         /// Folder with the Redis settings with which the app has started
-        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_model::names::BOOT_DIR)]
         boot_dir: PathBuf,
     },
     /// Prints the data of a job as JSON. `cabloy queues QUEUE ID` runs it
@@ -67,7 +67,7 @@ enum Command {
         #[arg(long, env = "CABLOY_CONFIG_DIR", default_value = CONFIG_DIR)]
         config_dir: PathBuf,
         /// Folder with the Redis settings with which the app has started
-        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+        #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_model::names::BOOT_DIR)]
         boot_dir: PathBuf,
     },
 }
@@ -84,7 +84,7 @@ struct Run {
     #[arg(long, env = "CABLOY_SECRETS_DIR", default_value = SECRETS_DIR)]
     secrets_dir: PathBuf,
     /// Folder with the Redis settings of the app. If it exists, jobs and broadcasts go to the servers in it
-    #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_crds::names::BOOT_DIR)]
+    #[arg(long, env = "CABLOY_BOOT_DIR", default_value = cabloy_model::names::BOOT_DIR)]
     boot_dir: PathBuf,
     /// Folder with the files RECEIVER.url and RECEIVER.secret of notifications
     #[arg(long, env = "CABLOY_NOTIFY_DIR", default_value = NOTIFY_DIR)]

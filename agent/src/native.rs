@@ -26,7 +26,7 @@ pub mod takeover;
 
 use std::sync::Arc;
 
-use cabloy_crds::queue_report::QueueCounts;
+use cabloy_model::reports::queue_report::QueueCounts;
 
 use self::guard::GuardOutput;
 use self::queues::{QueueCache, QueueOutput};

@@ -19,8 +19,8 @@ pub mod tasks;
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::AppStatus;
 use cabloy_engine::startup::is_outdated;
+use cabloy_model::reports::agent_status::AppStatus;
 use jiff::Timestamp;
 use tokio::sync::watch;
 

@@ -21,8 +21,8 @@ pub(crate) mod silence;
 mod tcp;
 pub mod tls;
 
-use cabloy_crds::agent_config::Endpoint;
-use cabloy_crds::digest;
+use cabloy_model::redis_client::Endpoint;
+use cabloy_model::syntax::digest;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use self::tls::Tls;

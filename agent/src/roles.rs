@@ -18,7 +18,7 @@ pub(crate) mod shared_keyspace;
 pub(crate) mod switchover;
 mod transfer;
 
-use cabloy_crds::redis_load::ServerLoad;
+use cabloy_model::reports::redis_load::ServerLoad;
 use tokio::sync::watch;
 
 use self::moves::ProgressBoard;

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
-use cabloy_crds::job_report::Jobs;
-use cabloy_crds::object_names::REMOVE;
-use cabloy_crds::queue_report::FailedJobs;
+use cabloy_model::object_names::REMOVE;
+use cabloy_model::reports::job_report::Jobs;
+use cabloy_model::reports::queue_report::FailedJobs;
 use cabloy_testkit::http::get;
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::shop::{Shop, StandInApp, connection};

@@ -6,7 +6,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::names::{AGENT_CONTAINER, AGENT_FILE, AGENT_PORT};
+use cabloy_model::names::{AGENT_CONTAINER, AGENT_FILE, AGENT_PORT};
 use cabloy_testkit::process::{Process, child_command};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::api::core::v1::Pod;

@@ -1,8 +1,9 @@
 //! Measures what the list of all runs reads from Redis, with few schedules and with many.
 
 use anyhow::{Context as _, ensure};
-use cabloy_crds::activity::{Activity, MAX_ROWS};
-use cabloy_crds::history::{Row, Verdict};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::activity::{Activity, MAX_ROWS};
+use cabloy_model::reports::history::Row;
 use cabloy_testkit::http::get;
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::shop::{StandInApp, connection};

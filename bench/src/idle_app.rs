@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::pod::Agent;
 use cabloy_tests::shop::{Framework, Project, RealApp, Release, Shop};
 use serde_json::json;

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use cabloy_crds::names::{AGENT_FILE, role_file};
+use cabloy_model::names::{AGENT_FILE, role_file};
 use cabloy_testkit::http::get;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};

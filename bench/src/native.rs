@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::process::Process;
 use cabloy_testkit::{http::get, port::free_port, redis::Redis, wait::try_until};
 use cabloy_tests::shop::{StandInApp, connection};

@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use cabloy_crds::names::AGENT_CONTAINER;
 use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::names::AGENT_CONTAINER;
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::http::get;
 use cabloy_testkit::port::free_port;

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use cabloy_crds::job_report::Jobs;
-use cabloy_crds::queue_report::{FailedJobs, QueueReport};
+use cabloy_model::reports::job_report::Jobs;
+use cabloy_model::reports::queue_report::{FailedJobs, QueueReport};
 use cabloy_testkit::http::get;
 use cabloy_testkit::pod::Agent;
 use cabloy_testkit::port::free_port;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::redis::Redis;
 use cabloy_tests::shop::{Shop, StandInApp, connection};
 use serde_json::json;

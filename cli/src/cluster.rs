@@ -20,13 +20,17 @@ mod suspensions;
 use std::sync::{Arc, atomic::AtomicBool};
 use std::{collections::BTreeMap, time::Duration};
 
-use cabloy_crds::CabloyClusterSpec;
-use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::agent_token::AgentToken;
-use cabloy_crds::remedy::Place;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::{
-    CabloyCluster, agent_status::AgentStatus, history::History, object_names::CLUSTER_LABEL,
+use cabloy_crds::resource::{CabloyCluster, CabloyClusterSpec};
+use cabloy_model::{
+    agent_token::AgentToken,
+    object_names::CLUSTER_LABEL,
+    remedy::Place,
+    reports::{
+        activity::{Activity, Query},
+        agent_status::AgentStatus,
+        history::History,
+    },
+    task_id::TaskId,
 };
 use cabloy_operator::read_pod_events;
 use cabloy_plan::{StoredCluster, pod_fault::needs_events};

@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, convert::Infallible, path::Path};
 
-use cabloy_crds::{CabloyCluster, agent_status::AgentStatus};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::reports::agent_status::AgentStatus;
 use http_body_util::Full;
 use jiff::{Timestamp, tz::TimeZone};
 use k8s_openapi::api::core::v1::Pod;
@@ -116,7 +117,7 @@ pub fn leader() -> AgentStatus {
 }
 
 /// Returns the history of `nightly-report`, without some of the leader's last results.
-pub fn history() -> cabloy_crds::history::History {
+pub fn history() -> cabloy_model::reports::history::History {
     let run = |day: u8, result: &str, ms: u64| {
         json!({ "tick": format!("2026-12-{day:02}T19:00:00Z"), "start": format!("2026-12-{day:02}T19:00:01Z"),
             "end": format!("2026-12-{day:02}T19:30:00Z"), "durationMs": ms, "attempts": 1, "result": result,
@@ -142,7 +143,7 @@ pub fn history() -> cabloy_crds::history::History {
 }
 
 /// Returns a serial queue with a failure, and one that is stuck for a tenant.
-pub fn queues() -> cabloy_crds::queue_report::QueueReport {
+pub fn queues() -> cabloy_model::reports::queue_report::QueueReport {
     let counts = json!([
         { "name": "shop-report.render", "tenant": "-", "waiting": 1_200, "oldestSeconds": 360, "active": 4, "serial": true,
           "completed": 812_397, "failed": 3, "failedLastHour": 3,
@@ -150,7 +151,7 @@ pub fn queues() -> cabloy_crds::queue_report::QueueReport {
         { "name": "shop-report.render", "tenant": "acme", "waiting": 4, "oldestSeconds": 2, "delayed": 7 },
         { "name": "a-socketio.push", "tenant": "acme", "waiting": 12, "oldestSeconds": 2_460, "stuck": ["acme"] },
     ]);
-    cabloy_crds::queue_report::QueueReport::new(
+    cabloy_model::reports::queue_report::QueueReport::new(
         serde_json::from_value::<Vec<_>>(counts).unwrap(),
         false,
     )
@@ -196,7 +197,7 @@ pub fn moving() -> App {
     ]);
     App {
         switchovers: serde_json::from_value(switchovers).unwrap(),
-        redis_edit: Some(cabloy_crds::redis_edit::EditStep::Move),
+        redis_edit: Some(cabloy_model::redis_edit::EditStep::Move),
         moves: serde_json::from_value(moves).unwrap(),
         ..state(&json!({}))
     }
@@ -295,7 +296,7 @@ pub fn sharded(third: Option<&str>) -> (CabloyCluster, crate::model::app::App) {
 /// Returns a failed job for each error. The first has the id 41.
 pub fn failed_jobs(
     errors: impl IntoIterator<Item = String>,
-) -> cabloy_crds::queue_report::FailedJobs {
+) -> cabloy_model::reports::queue_report::FailedJobs {
     let job = |(id, error): (u32, String)| {
         json!({
             "id": id.to_string(), "tenant": "-", "at": "2026-12-17T02:10:00Z", "message": error,
@@ -305,13 +306,13 @@ pub fn failed_jobs(
     };
     let errors: Vec<_> = errors.into_iter().collect();
     let texts: Vec<_> = errors.iter().map(|error| error.as_str().into()).collect();
-    let causes = cabloy_crds::job_causes::Causes::of(&texts, errors.len() as u64);
+    let causes = cabloy_model::reports::job_causes::Causes::of(&texts, errors.len() as u64);
     let jobs: Vec<_> = (41..).zip(errors).map(job).collect();
     serde_json::from_value(json!({"total": jobs.len(), "jobs": jobs, "causes": causes})).unwrap()
 }
 
 /// Returns job 41 of the default tenant, with further fields as an agent reports them.
-pub fn job(fields: &serde_json::Value) -> cabloy_crds::job_report::Job {
+pub fn job(fields: &serde_json::Value) -> cabloy_model::reports::job_report::Job {
     let mut job = json!({
         "id": "41", "tenant": "-", "at": "2026-12-17T02:10:00Z", "name": "send-invoice",
         "addedAt": "2026-12-17T02:00:00Z", "startedAt": "2026-12-17T02:05:00Z",

@@ -2,7 +2,7 @@
 
 pub mod cron;
 
-use cabloy_crds::message::Message;
+use cabloy_model::message::Message;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -104,7 +104,7 @@ pub fn number(value: u64) -> String {
 pub fn command_line(argv: &[String]) -> String {
     let words: Vec<_> = argv
         .iter()
-        .map(|word| cabloy_crds::shell::quoted(word))
+        .map(|word| cabloy_model::syntax::shell::quoted(word))
         .collect();
     words.join(" ")
 }
@@ -137,7 +137,7 @@ mod tests {
     fn times_in_messages_get_a_named_zone_and_those_of_the_app_stay() {
         let at: Timestamp = "2026-12-16T19:00:30Z".parse().unwrap();
         let message =
-            cabloy_crds::message!["a at ", at].quoting("locked since 2026-12-16T19:00:30Z");
+            cabloy_model::message!["a at ", at].quoting("locked since 2026-12-16T19:00:30Z");
         assert_eq!(
             in_zone(&message, &zone()),
             "a at 2026-12-17 03:00:30 Asia/Shanghai: locked since 2026-12-16T19:00:30Z"

@@ -1,6 +1,6 @@
 //! Finds what a person has named, or says what they may have meant.
 
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 
 use crate::exit_code::Failure;
 

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use anyhow::anyhow;
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::resource::CabloyCluster;
 use cabloy_plan::{instead, read_file};
 use kube::Resource as _;
 use serde_json::json;
@@ -286,7 +286,7 @@ fn other_kind(object: &Node, text: &str, kind: &str) -> Option<Mistake> {
     let written = object.text("kind");
     let is_ours = object
         .text("apiVersion")
-        .is_some_and(|version| version.starts_with(cabloy_crds::names::GROUP));
+        .is_some_and(|version| version.starts_with(cabloy_model::names::GROUP));
     let is_similar = written.is_some_and(|written| instead(written, [kind]).ends_with('?'));
     let line = object.get("kind").map_or(object.line, |node| node.line);
     let (line, message) = match written {

@@ -1,12 +1,12 @@
 //! Turns the advice in the table of problems into a remedy, and into a page of the dashboard. This module does no I/O.
 
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::message::Suggestion;
-use cabloy_crds::page::Page;
-use cabloy_crds::problem::{Advice, Source};
-use cabloy_crds::remedy::{LogLines, Place, Remedy};
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::finding::Finding;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::message::Suggestion;
+use cabloy_model::page::Page;
+use cabloy_model::problem::{Advice, Source};
+use cabloy_model::remedy::{LogLines, Place, Remedy};
+use cabloy_model::task_id::TaskId;
 
 use crate::model::app::App;
 

@@ -6,15 +6,15 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::Verdict;
-use cabloy_crds::diagnosis::{Finding, shown};
-use cabloy_crds::message;
-use cabloy_crds::message::Suggestion;
-use cabloy_crds::page::Page;
-use cabloy_crds::problem::{ProblemKind, Source};
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::termination::cause_of;
-use cabloy_crds::texts::{Texts, fill};
+use cabloy_diagnosis::finding::{Finding, shown};
+use cabloy_diagnosis::texts::{Texts, fill};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::message;
+use cabloy_model::message::Suggestion;
+use cabloy_model::page::Page;
+use cabloy_model::problem::{ProblemKind, Source};
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::reports::termination::cause_of;
 use cabloy_plan::pod_fault::PodFault;
 use jiff::tz::TimeZone;
 
@@ -330,8 +330,8 @@ impl Collector<'_> {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_status::Problem;
-    use cabloy_crds::texts::EN;
+    use cabloy_diagnosis::texts::EN;
+    use cabloy_model::reports::agent_problem::Problem;
     use serde_json::json;
 
     use super::*;

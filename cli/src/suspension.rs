@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Health, ScheduleHealth};
-use cabloy_crds::suspension::covers;
-use cabloy_crds::task_id::TaskId;
+use cabloy_diagnosis::schedule_state::{Health, ScheduleHealth};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::suspension::covers;
+use cabloy_model::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
 use tokio::time::Instant;

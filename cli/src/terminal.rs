@@ -4,15 +4,15 @@ mod styled;
 
 use std::io::{self, IsTerminal as _, Write as _};
 
-use cabloy_crds::finished_run::Verdict;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::finished_run::Verdict;
 use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::exit_code::Failure;
 
 pub use self::styled::Styled;
-pub use cabloy_crds::shell::quoted;
+pub use cabloy_model::syntax::shell::quoted;
 
 /// Output of a command for scripts.
 #[derive(Clone, Copy, Debug, ValueEnum)]

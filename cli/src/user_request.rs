@@ -5,22 +5,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::anyhow;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::suspension::{Suspension, Suspensions, covers};
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::{EN, fill};
-use cabloy_crds::{
-    CabloyCluster,
-    agent_config::Schedule as Plan,
-    names::MAX_PERSON,
-    names::WARM_UP,
-    object_names::{PAUSED, SUSPEND, SUSPENDED_BY},
-    one_line::one_line,
-    request::{ALL, Backfill, Cancel, MAX_AGE, MAX_PARTS, Request, RequestState, parts},
-    resource::Schedule,
-};
-use cabloy_crds::{native_requests::ALL_NATIVE, task_id::is_native};
+use cabloy_crds::resource::{CabloyCluster, schedule::Schedule};
+use cabloy_diagnosis::texts::{EN, fill};
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::{
+    files::agent_config::Schedule as Plan,
+    names::{MAX_PERSON, WARM_UP},
+    native_requests::ALL_NATIVE,
+    object_names::{PAUSED, SUSPEND, SUSPENDED_BY},
+    request::{ALL, Backfill, Cancel, MAX_AGE, MAX_PARTS, Request, RequestState, parts},
+    suspension::{Suspension, Suspensions, covers},
+    syntax::{invocation::Invocation, one_line::one_line},
+    task_id::{TaskId, is_native},
+};
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use kube::ResourceExt as _;
 
@@ -450,8 +447,10 @@ pub fn check_tick(schedule: &Plan, tick: Timestamp, now: Timestamp) -> Result<()
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::object_names::{BACKFILL, RERUN, TRIGGER};
-    use cabloy_crds::request::{new_id as id, unused_id};
+    use cabloy_model::{
+        object_names::{BACKFILL, RERUN, TRIGGER},
+        request::{new_id as id, unused_id},
+    };
     use serde_json::{Value, json};
 
     use super::*;
@@ -659,7 +658,7 @@ mod tests {
         ] {
             assert_eq!(id(user, now()), format!("{name}.20261217T021500Z"));
         }
-        assert!(cabloy_crds::agent_config::is_manual_id(&id(
+        assert!(cabloy_model::request::is_manual_id(&id(
             &"x".repeat(90),
             now()
         )));
@@ -737,7 +736,8 @@ mod tests {
             ("*,app/*", "pay", false, "app/*"),
             ("*", "pay", false, ""),
         ] {
-            let mut cluster = CabloyCluster::new("shop", cabloy_crds::CabloyClusterSpec::default());
+            let mut cluster =
+                CabloyCluster::new("shop", cabloy_crds::resource::CabloyClusterSpec::default());
             cluster
                 .annotations_mut()
                 .insert(SUSPEND.into(), written.into());

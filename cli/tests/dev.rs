@@ -167,7 +167,7 @@ fn the_example_for_egg_runs_a_schedule_of_the_app_for_the_agent_only() {
     dev.wait_for(&["nothing listens"], 0);
     let app = dev.path("app");
     npm::copy(&example, &app).unwrap();
-    npm::link(&npm::modules("egg"), &app.join("node_modules")).unwrap();
+    npm::link(&npm::modules("apps/egg"), &app.join("node_modules")).unwrap();
     npm::copy(
         &example.join("../../client"),
         &app.join("node_modules/cabloy-agent-client"),

@@ -11,49 +11,37 @@
     reason = "KubeSchema derives functions for a copy of the spec, and calls none"
 )]
 
-mod agent;
-mod app;
-mod calendar;
-mod history;
-mod notifications;
-mod queues;
-mod redis;
-mod schedule;
+pub mod agent;
+pub mod app;
+pub mod calendar;
+pub mod history;
+pub mod notifications;
+pub mod queues;
+pub mod redis;
+pub mod retry;
+pub mod schedule;
 mod schema;
-mod status;
-mod target;
-mod workload;
+pub mod status;
+pub mod target;
+pub mod workload;
 
-pub use agent::{Agent, AgentUpdate, Election, Tracing};
-pub use app::{App, ConfigSource, Drain};
-pub use calendar::Calendar;
-pub use history::History;
+use self::agent::Agent;
+use self::app::App;
+use self::calendar::Calendar;
+use self::history::History;
+use self::notifications::Notifications;
+use self::queues::Queues;
+use self::redis::Redis;
+use self::schedule::{Schedule, StartupTask};
+use self::status::CabloyClusterStatus;
+use self::workload::Workload;
 use kube::{CustomResource, KubeSchema};
-pub use notifications::{Notifications, Receiver};
-pub use queues::{QueueHistory, Queues};
-pub use redis::{
-    Connection, ConnectionSecret, DataMove, Node, Redis, Role, SecretKeys, Sentinel, Tls,
-};
-pub use schedule::{CatchUp, Schedule, StartupTask};
-use schema::{secret_key_schema, secret_name_schema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
-pub use status::{
-    CabloyClusterStatus, ChangeStatus, LeaderStatus, NativeSchedulesStatus, RedlockMoveStatus,
-    RequestStatus, RestoredScheduleStatus, RoleMoveStatus, RoleStatus, ScheduleProblem,
-    ScheduleStatus, StartupStatus, SwitchoverStatus, WorkloadStatus,
-};
-pub use target::{
-    Backoff, BeanTarget, BroadcastTarget, Header, HeaderSource, HttpTarget, JobOptions,
-    QueueTarget, StartupTarget, Target,
-};
-pub use workload::{Workload, WorkloadKind};
 
+use self::schema::{secret_key_schema, secret_name_schema};
 use crate::former::{self, Former};
-pub use crate::model::enums::{
-    BackoffKind, CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, StartupRun,
-};
 
 /// Specification of the `CabloyCluster`.
 #[derive(CustomResource, KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

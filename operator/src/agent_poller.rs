@@ -12,15 +12,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_token::{AgentToken, TOKEN_HEADER};
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::problem::Source;
-use cabloy_crds::switchover::{Delay, SwitchoverProgress};
-use cabloy_crds::{
-    agent_status::{AgentStatus, MAX_RESULTS, ScheduleStatus},
+use cabloy_model::{
+    agent_token::{AgentToken, TOKEN_HEADER},
+    files::agent_config::AgentFile,
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::CLUSTER_LABEL,
+    problem::Source,
+    reports::agent_status::{AgentStatus, MAX_RESULTS, ScheduleStatus},
+    switchover::{Delay, SwitchoverProgress},
+    syntax::foreign_text::ForeignText,
 };
 use cabloy_plan::{AgentPod, PollResult, StoredCluster};
 use futures::StreamExt as _;
@@ -470,7 +470,10 @@ fn shorten(text: &mut String) {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_status::{ElectionStatus, FinishedRun, Verdict};
+    use cabloy_model::{
+        finished_run::{FinishedRun, Verdict},
+        reports::agent_status::ElectionStatus,
+    };
     use http_body_util::Full;
     use serde_json::json;
 

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use anyhow::Context as _;
-use cabloy_crds::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
+use cabloy_model::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
 use cabloy_plan::Settings;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use k8s_openapi::api::core::v1::ResourceRequirements;

@@ -26,8 +26,8 @@ mod waiting_deploys;
 
 use std::time::Duration;
 
-use cabloy_crds::agent_token::AgentToken;
-use cabloy_crds::{CabloyClusterSpec, object_names::PAUSED};
+use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::{agent_token::AgentToken, object_names::PAUSED};
 use cabloy_plan::{
     BuildError, ClusterRef, LiveWorkload, ObservedState, Prepared, ReadError, Requests,
     StoredCluster, ValidatedCluster, ValidationError, build_requests,

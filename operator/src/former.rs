@@ -2,11 +2,12 @@
 //!
 //! No other file of this crate knows the details of that format.
 
-use cabloy_crds::{
-    agent_config::{AgentFile, MasterSet, RoleFile},
+use cabloy_model::{
+    files::agent_config::{AgentFile, MasterSet},
     former::is_format_1,
     names::{AGENT_FILE, CLIENT_FILE, REDLOCK_ROLE},
     object_names::CLAIMED_BY,
+    redis_client::RoleFile,
 };
 use cabloy_plan::StoredCluster;
 use k8s_openapi::api::core::v1::ConfigMap;

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_plan::StoredCluster;
 use kube::ResourceExt as _;
 use parking_lot::Mutex;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::resource::CabloyCluster;
 use cabloy_plan::{ClusterRef, LiveWorkload, ObservedState, Settings, WorkloadRef};
 use clap::Parser as _;
 use futures::{Stream, StreamExt as _};

@@ -8,8 +8,8 @@ use std::{
 };
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cabloy_crds::{
-    CabloyCluster,
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::{
     names::SIGNING_KEY,
     object_names::{FIELD_MANAGER, agent_config_map},
 };

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::AwaitedPod;
+use cabloy_model::reports::agent_status::AwaitedPod;
 use cabloy_plan::app_container;
 use cabloy_plan::pod_fault::has_ended;
 use jiff::{SignedDuration, Timestamp};

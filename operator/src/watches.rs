@@ -32,7 +32,7 @@ use tokio::sync::watch::error::RecvError;
 pub use self::packed_store::PackedStore;
 use self::parse::{Pruned, Watched};
 pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
-use cabloy_crds::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
+use cabloy_model::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
 use cabloy_plan::StoredCluster;
 
 /// Maximum number of objects in one page of a list. Until it is pruned, an object needs up to 100 KB.

@@ -35,9 +35,9 @@ mod tenants;
 mod workloads;
 
 use anyhow::Result;
-use cabloy_crds::agent_status::ScheduleStatus;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Health, evaluate_report};
+use cabloy_diagnosis::schedule_state::{Health, evaluate_report};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use cabloy_tests::shop::{Framework, Project, RealApp, Release};
 use jiff::Timestamp;
 use serde_json::{Value, json};

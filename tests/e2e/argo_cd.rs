@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::{cli::User, deploys::migration, ticks::ticking};
 
-const GUIDE: &str = include_str!("../../../docs/operate/gitops.md");
+const GUIDE: &str = include_str!("../../docs/operate/gitops.md");
 
 /// Starts Argo CD in the network of the node. `dir/git` is its repository.
 async fn start(cluster: &Cluster, dir: &Path) -> [Process; 3] {

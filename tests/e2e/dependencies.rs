@@ -62,6 +62,8 @@ fn each_package_shares_the_build_of_the_workspace() {
     let mut selections = vec![["--workspace", "--edges=no-dev"]];
     for package in [
         "cabloy-crds",
+        "cabloy-model",
+        "cabloy-diagnosis",
         "cabloy-plan",
         "cabloy-operator",
         "cabloy-redlock",
@@ -79,7 +81,7 @@ fn each_package_shares_the_build_of_the_workspace() {
         assert!(
             compiled_again.is_empty(),
             "{selection:?} has fewer features of these crates than the workspace; \
-             add the others to tests/workspace-hack/Cargo.toml: {compiled_again:#?}"
+             add the others to tests/tools/workspace-hack/Cargo.toml: {compiled_again:#?}"
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::StartupState;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_testkit::wait::until;
 use cabloy_tests::{
     require_node,

@@ -33,7 +33,7 @@ fn deployment(name: &str, replicas: u32, release: &str, command: &[&str]) -> Val
     });
     let volumes = json!([
         {"name": "code", "configMap": {"name": "code"}},
-        {"name": "modules", "hostPath": {"path": npm::modules("knex-app")}},
+        {"name": "modules", "hostPath": {"path": npm::modules("apps/knex-app")}},
     ]);
     json!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
@@ -52,7 +52,7 @@ fn deployment(name: &str, replicas: u32, release: &str, command: &[&str]) -> Val
 async fn prepare(stage: &Testbed, more: &Value) {
     stage.cluster.import_image(&database().unwrap()).await;
     stage.apply(&database_manifest()).await;
-    let files = fs::read_dir(npm::fixture("knex-app").join("app"))
+    let files = fs::read_dir(npm::fixture("apps/knex-app").join("app"))
         .unwrap()
         .map(|file| {
             let file = file.unwrap();

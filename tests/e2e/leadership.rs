@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{AgentStatus, Verdict};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::wait::until;
 use cabloy_tests::require_node;
 use cabloy_tests::testbed::{Call, OPERATOR, POD, SERVERS, Testbed, shop_manifest};

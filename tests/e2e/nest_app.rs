@@ -5,7 +5,7 @@ mod variables;
 
 use std::fs;
 
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus};
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use cabloy_testkit::{process::program, wait::until};
 use cabloy_tests::images::nest;
 use cabloy_tests::testbed::{POD, Testbed};
@@ -368,6 +368,6 @@ async fn commands_run_as_the_app_does_after_a_helper(stage: &Testbed, mei: &User
         .await;
     // Earlier steps have let schedules fail on purpose.
     let mut problems = agents(stage).await.remove(0).problems;
-    problems.retain(|problem| problem.reason.source() != cabloy_crds::problem::Source::Schedule);
+    problems.retain(|problem| problem.reason.source() != cabloy_model::problem::Source::Schedule);
     assert_eq!(problems, []);
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::cli::User;
 
-const CODE: &str = include_str!("../../fixtures/on-call.js");
+const CODE: &str = include_str!("../apps/fixtures/on-call.js");
 
 const TOKEN: &str = "s3cret-of-the-shop";
 
@@ -266,7 +266,7 @@ async fn test_message(stage: &Testbed) {
         .edit(&json!({"notifications": {"receivers": [receiver]}}))
         .await;
     let script = format!(
-        "node {}/office/without-pod-proxy.mjs {} notify test --namespace {}",
+        "node {}/tools/office/without-pod-proxy.mjs {} notify test --namespace {}",
         env!("CARGO_MANIFEST_DIR"),
         cabloy_testkit::process::program("cabloy")
             .unwrap()

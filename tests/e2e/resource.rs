@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::stalls::StallMonitor;
 use cabloy_testkit::wait::until;
 use cabloy_tests::require_node;

@@ -283,7 +283,8 @@ async fn nightly_a_rolling_update_fails_no_request_and_stalls_no_job() {
     };
     user.await_answer(&["queues"], 0, &["fx-probe.busy"]).await;
     let said = user.expect(&["queues", "--output=json"], 0, "").await;
-    let report: cabloy_crds::queue_report::QueueReport = serde_json::from_str(&said).unwrap();
+    let report: cabloy_model::reports::queue_report::QueueReport =
+        serde_json::from_str(&said).unwrap();
     let busy = report
         .queues
         .iter()

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_model::reports::queue_report::{QueueCounts, QueueReport};
 use cabloy_testkit::cabloy::{self, APP};
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;
@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use crate::cabloy_v4::{ROLLOUT, await_injection, shop_manifest, start_database};
 use crate::cli::User;
 
-const GUIDE: &str = include_str!("../../../docs/guides/scale-out.md");
-const AUTOSCALING: &str = include_str!("../../../examples/autoscaling.yaml");
+const GUIDE: &str = include_str!("../../docs/guides/scale-out.md");
+const AUTOSCALING: &str = include_str!("../../examples/autoscaling.yaml");
 
 const QUEUE: &str = "fx-probe.busy";
 

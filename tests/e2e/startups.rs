@@ -1,6 +1,6 @@
 //! Tests of startup tasks on a real Kubernetes node.
 
-use cabloy_crds::agent_status::StartupState;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_testkit::wait::until;
 use cabloy_tests::require_node;
 use cabloy_tests::testbed::{OPERATOR, POD, SERVERS, Testbed, shop_manifest};

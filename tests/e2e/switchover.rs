@@ -9,7 +9,7 @@ mod preload;
 use std::assert_matches;
 
 use anyhow::Result;
-use cabloy_crds::switchover::{Commit, Delay, Stage};
+use cabloy_model::switchover::{Commit, Delay, Stage};
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use cabloy_tests::shop::{AppMode, CheckingApp, connection as at};
@@ -59,7 +59,7 @@ fn set(server: &Redis, key: &str, value: &str) {
 
 /// Gives a server the marker that a backup of the app has.
 fn mark_as_backup(server: &Redis) {
-    let id = cabloy_crds::digest::hex(&[b"shop"], 8);
+    let id = cabloy_model::syntax::digest::hex(&[b"shop"], 8);
     let owner = json!({"cluster": "prod/shop", "id": id, "pod": "web", "since": 1, "at": 1});
     let owners = "cache_shop:cabloy-agent:users";
     let field = format!("prod/shop {id}");

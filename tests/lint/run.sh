@@ -31,7 +31,7 @@ trap 'rm -rf "$work" $lint/tsconfig.files.json' EXIT
 
 node packaging/copy-version.mjs --check
 node $lint/until.mjs
-node $lint/imports.mjs crds/src plan/src operator/src redlock/src engine/src agent/src cli/src
+node $lint/imports.mjs agent/src cli/src crds/src operator/src crates/*/src
 new '*.rs' | xargs node $lint/words.mjs
 
 # The check for advisories needs the network.

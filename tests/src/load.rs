@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::testbed::{POD, Testbed};
 
 /// Source code of the visitors.
-const LOAD: &str = include_str!("../fixtures/load.js");
+const LOAD: &str = include_str!("../apps/fixtures/load.js");
 
 /// Report of the visitors.
 #[derive(Clone, Debug, Default, Deserialize)]

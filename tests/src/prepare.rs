@@ -29,12 +29,12 @@ const TEST_TASKS: &[Task] = &[
     ("Redis", || Ok(redis::any_server().map(drop)?)),
     ("npm packages", || {
         install(&[
-            "cabloyjs",
-            "cron-parser",
+            "libraries/cabloyjs",
+            "libraries/cron-parser",
             "preload",
-            "redlock",
-            "vona",
-            "webhooks",
+            "libraries/redlock",
+            "apps/vona",
+            "apps/webhooks",
         ])
     }),
 ];
@@ -46,7 +46,13 @@ const E2E_TASKS: &[Task] = &[
         NodeTools::build().map(drop)
     }),
     ("npm packages of real apps", || {
-        install(&["cabloy-v4", "dashboard", "egg", "knex-app", "node-versions"])
+        install(&[
+            "apps/cabloy-v4",
+            "dashboard",
+            "apps/egg",
+            "apps/knex-app",
+            "libraries/node-versions",
+        ])
     }),
     ("Redis versions", || {
         for version in Version::ALL.into_iter().chain([Version::V5_0]) {

@@ -25,11 +25,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
-use cabloy_crds::CabloyClusterSpec;
-use cabloy_crds::agent_config::{AgentFile, LeaderFile};
-use cabloy_crds::agent_status::{AgentStatus, Problem};
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, SIGNING_KEY};
-use cabloy_crds::object_names::agent_config_map;
+use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::files::agent_config::{AgentFile, LeaderFile};
+use cabloy_model::names::{AGENT_FILE, LEADER_FILE, SIGNING_KEY};
+use cabloy_model::object_names::agent_config_map;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_plan::{ClusterRef, ObservedState, PollResult, Requests, Settings, WorkloadPlan};
 use cabloy_testkit::cabloy::merge;
 use cabloy_testkit::process;

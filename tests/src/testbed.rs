@@ -9,10 +9,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use cabloy_crds::{
-    agent_status::{AgentStatus, ScheduleStatus},
-    resource::CabloyCluster,
-};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use futures::FutureExt as _;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::{Api, Client, ResourceExt, api::ListParams};
@@ -31,7 +29,7 @@ use crate::{
 use cabloy_testkit::{http::get, wait::until};
 
 /// Source code of the test app.
-const SERVER: &str = include_str!("../fixtures/server.js");
+const SERVER: &str = include_str!("../apps/fixtures/server.js");
 
 /// Timeout for pods to start and stop on a busy machine.
 pub const POD: Duration = Duration::from_mins(2);
@@ -373,7 +371,7 @@ impl Testbed {
     pub async fn agent(&self, pod: &Pod) -> Option<AgentStatus> {
         let ip: IpAddr = pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
         let address = self
-            .reach(SocketAddr::new(ip, cabloy_crds::names::AGENT_PORT))
+            .reach(SocketAddr::new(ip, cabloy_model::names::AGENT_PORT))
             .await;
         let text = tokio::time::timeout(Duration::from_secs(2), get(address, "/status"))
             .await

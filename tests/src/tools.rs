@@ -1,7 +1,7 @@
 //! Programs of the test clusters.
 //!
 //! A control plane needs neither root nor Go. Its programs come from `KUBEBUILDER_ASSETS` or `PATH`, or else from
-//! conda-forge. A machine that cannot download them compiles them from the Go module in `tests/kube`.
+//! conda-forge. A machine that cannot download them compiles them from the Go module in `tests/tools/kube`.
 
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ const DOWNLOADED_VERSION: &str = "1.34.3";
 /// Variable with another version of Kubernetes: one on conda-forge, or [`COMPILED_VERSION`].
 const VERSION_VARIABLE: &str = "CABLOY_KUBERNETES";
 
-/// Version of the compiled Kubernetes. `tests/kube/go.mod` must require the same version.
+/// Version of the compiled Kubernetes. `tests/tools/kube/go.mod` must require the same version.
 const COMPILED_VERSION: &str = "1.37.4";
 
 /// Compiled programs that are links to one multi-call binary.
@@ -273,7 +273,7 @@ pub fn argo_rollouts() -> Result<(PathBuf, PathBuf)> {
 fn compile_own() -> Result<PathBuf> {
     let own = GoModule {
         name: "etcd",
-        dir: &checkout().join("tests/kube"),
+        dir: &checkout().join("tests/tools/kube"),
         ldflags: String::new(),
         inlines: false,
         packages: &["./etcd", "./pod"],
@@ -289,7 +289,7 @@ fn compile_kubernetes() -> Result<PathBuf> {
     let version = "-X k8s.io/component-base/version.git";
     let kube = GoModule {
         name: "kube",
-        dir: &checkout().join("tests/kube"),
+        dir: &checkout().join("tests/tools/kube"),
         ldflags: format!(
             "{version}Version=v{COMPILED_VERSION} {version}Major=1 {version}Minor={minor}"
         ),

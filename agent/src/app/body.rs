@@ -3,8 +3,8 @@
 //! A `CabloyJS` 4 app reports a failure in the field `code` of a body of any length. That field may follow a long one.
 //! So the reader follows the structure of the JSON text, and keeps only the member that it is reading.
 
-use cabloy_crds::history::MAX_OUTPUT;
 use cabloy_engine::runs::Output;
+use cabloy_model::reports::history::MAX_OUTPUT;
 use serde_json::Value;
 
 /// Maximum number of bytes that are kept from the start of a body, for messages.

@@ -4,11 +4,11 @@
 //! the caller treats their results alike.
 
 use crate::app::trace_context::Context;
-use cabloy_crds::agent_config::Target;
-use cabloy_crds::message::Message;
-use cabloy_crds::task_id::TaskId;
 pub(crate) use cabloy_engine::runs::CONNECTION_BROKE;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::message::Message;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use std::time::Duration;
 

@@ -6,7 +6,7 @@
 use std::fmt::{Arguments, Write as _};
 
 use super::call::Call;
-use cabloy_crds::agent_config::HttpTarget;
+use cabloy_model::files::agent_config::target::HttpTarget;
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 use hyper::body::Bytes;
 

@@ -3,8 +3,8 @@
 //! The app may answer "accepted" or "in progress", so one call can take many requests. The meaning of a response or an
 //! error then depends on the earlier ones. For example, a closed port means "not started" only for the first request.
 
-use cabloy_crds::enums::Framework;
 use cabloy_engine::runs::{Outcome, OutcomeKind, Output};
+use cabloy_model::enums::Framework;
 use http::StatusCode;
 use jiff::Timestamp;
 

@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::{AppFailure, AppStatus};
+use cabloy_model::reports::agent_status::{AppFailure, AppStatus};
 use tokio::sync::watch;
 
 use super::processes::Processes;

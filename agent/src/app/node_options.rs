@@ -1,10 +1,10 @@
 //! Finds the flags of `envFrom` that the app has lost, because the operator sets `NODE_OPTIONS` too. No I/O.
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use serde::Deserialize;
 
 /// What kubelet leaves in the variable if `envFrom` sets no `NODE_OPTIONS`.

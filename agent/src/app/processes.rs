@@ -13,10 +13,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::adoption::ClientsReport;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::names::APP_SOCKET;
-use cabloy_crds::{agent_status::Problem, problem::ProblemKind};
+use cabloy_model::{
+    adoption::ClientsReport, names::APP_SOCKET, problem::ProblemKind,
+    reports::agent_problem::Problem, syntax::foreign_text::ForeignText,
+};
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::request_path;
-use cabloy_crds::retry::granted_delay_ms;
+use cabloy_model::enums::Framework;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::retry::granted_delay_ms;
+use cabloy_model::syntax::one_line::one_line;
+use cabloy_model::syntax::request_path;
 use http::StatusCode;
 use http::header::{self, HeaderMap};
 use jiff::Timestamp;

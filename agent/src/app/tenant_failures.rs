@@ -3,9 +3,9 @@
 //! The client library runs one part for each tenant, and lists all of them in its response. That is too long for a
 //! message, so the summary reads: "3 of 100 tenants failed: a, b: down; c: locked".
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::one_line::one_line;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::syntax::one_line::one_line;
 use http::HeaderMap;
 use serde::Deserialize;
 

@@ -5,10 +5,11 @@
 
 use std::path::Path;
 
-use cabloy_crds::agent_config::{Header, OrFile};
-use cabloy_crds::message::Message;
-use cabloy_crds::names::HEADER_SECRETS_DIR;
-use cabloy_crds::request_path;
+use cabloy_model::files::agent_config::target::Header;
+use cabloy_model::message::Message;
+use cabloy_model::names::HEADER_SECRETS_DIR;
+use cabloy_model::redis_client::OrFile;
+use cabloy_model::syntax::request_path;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
 
 use super::response_outcome::Response;

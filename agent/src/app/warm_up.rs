@@ -9,8 +9,8 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use cabloy_crds::agent_config::WarmUpTarget;
-use cabloy_crds::message;
+use cabloy_model::files::agent_config::target::WarmUpTarget;
+use cabloy_model::message;
 use http::StatusCode;
 
 use crate::app::{AppClient, Worker, outcome_now};

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{JobOptions, QueueTarget};
-use cabloy_crds::enums::Framework;
-use cabloy_crds::json_text::JsonText;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::target::{JobOptions, QueueTarget};
+use cabloy_model::syntax::json_text::JsonText;
 use redis::{FromRedisValue, ParsingError, RedisResult, Value as RedisValue};
 use serde::Serialize;
 
@@ -287,8 +287,8 @@ fn job_id(run: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_config::Backoff;
-    use cabloy_crds::enums::BackoffKind;
+    use cabloy_model::enums::BackoffKind;
+    use cabloy_model::files::agent_config::target::Backoff;
     use serde_json::json;
 
     use super::*;

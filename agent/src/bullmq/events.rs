@@ -3,7 +3,7 @@
 //! The events contain whole errors and results, which may not fit into the agent's memory. So a script truncates them
 //! inside Redis. The script costs Redis over ten times as much as a plain `XRANGE`, so it reads only large streams.
 
-use cabloy_crds::foreign_text::ends;
+use cabloy_model::syntax::foreign_text::ends;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, ParsingError, RedisResult, Value};
 use tokio::sync::{Semaphore, SemaphorePermit};

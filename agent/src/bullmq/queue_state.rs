@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::queue_report::{JobFailure, LongJob, QueueCounts, StallingJob};
+use cabloy_model::reports::queue_report::{JobFailure, LongJob, QueueCounts, StallingJob};
+use cabloy_model::syntax::foreign_text::ForeignText;
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use parking_lot::Mutex;

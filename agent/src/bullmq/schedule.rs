@@ -6,7 +6,7 @@
 //! [`BullMqVersion`] contains the differences between versions. In this module, the key of a schedule always contains
 //! its name and timetable. So versions of a schedule have different keys.
 
-use cabloy_crds::cron;
+use cabloy_model::syntax::cron;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 

@@ -3,8 +3,8 @@
 //! `CabloyJS` 4 uses `BullMQ` 2, and Vona uses `BullMQ` 5. The agent gives a schedule a key of the same form in both,
 //! with its name and its timetable, so that the guard needs only one set of rules.
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::{CABLOY4, DEFAULT_TENANT, NO_TENANT, VONA, split_tenant};
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::{CABLOY4, DEFAULT_TENANT, NO_TENANT, VONA, split_tenant};
 use serde_json::{Map, Value};
 
 /// Major version of `BullMQ`. Each `CabloyJS` framework uses one.

@@ -17,11 +17,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{AgentFile, RedisClient, RoleFile};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::names::{AGENT_FILE, BROADCAST_ROLE, REDLOCK_ROLE, role_file};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::switchover::Stage;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::names::{AGENT_FILE, BROADCAST_ROLE, REDLOCK_ROLE, role_file};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::{RedisClient, RoleFile};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::switchover::Stage;
 
 pub use self::app_redis::AppRedis;
 pub use self::atomic_read::watched_folders;
@@ -34,7 +35,7 @@ use self::unusable_parts::Parts;
 pub(super) use self::unusable_parts::PartsCache;
 use crate::masters::MasterSets;
 use crate::redis::Server;
-use cabloy_crds::digest;
+use cabloy_model::syntax::digest;
 
 /// Usable part of the configuration.
 #[derive(Clone, Debug)]
@@ -55,7 +56,7 @@ pub struct LoadedConfig {
     pub clients: RoleClients,
     /// Redis settings with which the app has started.
     pub app_redis: Arc<AppRedis>,
-    /// Hash of these files. See [`cabloy_crds::agent_status::ConfigStatus::hash`].
+    /// Hash of these files. See [`cabloy_model::reports::agent_status::ConfigStatus::hash`].
     pub hash: String,
     /// Hash of these files and their secrets. Never shown.
     pub fingerprint: u128,

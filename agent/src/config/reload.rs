@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::names::AGENT_FILE;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use jiff::Timestamp;
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
 use parking_lot::Mutex;

@@ -14,7 +14,7 @@ use crate::redis::Server;
 use crate::redis::dial::{self, Connection};
 use crate::redis::error::{Detail, NodeError, classify};
 use crate::redis::info::{Info, OLDEST_VERSION};
-use cabloy_crds::names::KEY_PREFIX;
+use cabloy_model::names::KEY_PREFIX;
 
 /// Properties of a server at the time of connecting.
 #[derive(Clone, Debug)]

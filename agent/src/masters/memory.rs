@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_redlock::clock::Instant;
 use cabloy_redlock::core::{Event, NodeId};
 use cabloy_redlock::message::{NodeMessage, Reply, Request};

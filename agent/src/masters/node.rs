@@ -29,7 +29,7 @@ use crate::redis::dial::CONNECT_TIMEOUT;
 use crate::redis::dial::{self, Connection, Subscription};
 use crate::redis::error::{NodeError, classify, classify_io, needs_reconnect};
 use crate::redis::info::Info;
-use cabloy_crds::names::KEY_PREFIX;
+use cabloy_model::names::KEY_PREFIX;
 
 /// Delay before the first reconnect. It doubles up to [`MAX_RECONNECT_DELAY`].
 const MIN_RECONNECT_DELAY: Duration = Duration::from_millis(50);

@@ -15,7 +15,7 @@ use redis::aio::ConnectionLike;
 use redis::{Cmd, FromRedisValue, RedisError, RedisResult, Script, ServerErrorKind, Value};
 
 use crate::redis::dial::Connection;
-use cabloy_crds::names::KEY_PREFIX;
+use cabloy_model::names::KEY_PREFIX;
 
 /// Maximum number of records in one call. A long script blocks all other clients.
 const MAX_RECORDS_PER_CALL: usize = 500;

@@ -19,10 +19,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Guard as GuardConfig};
-use cabloy_crds::agent_status::{GuardStatus, Problem, ScheduleStatus};
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_model::files::agent_config::{AgentFile, Guard as GuardConfig};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{GuardStatus, ScheduleStatus};
 use jiff::{SignedDuration, Timestamp};
 use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;

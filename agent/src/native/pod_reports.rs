@@ -6,11 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::native_requests::{ALL_NATIVE, suspends};
-use cabloy_crds::{agent_status::Problem, problem::ProblemKind};
-use cabloy_crds::{one_line::one_line, task_id::native_name};
+use cabloy_model::{
+    message,
+    message::Message,
+    native_requests::{ALL_NATIVE, suspends},
+    problem::ProblemKind,
+    reports::agent_problem::Problem,
+    syntax::one_line::one_line,
+    task_id::native_name,
+};
 use jiff::{SignedDuration, Timestamp};
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
@@ -51,7 +55,7 @@ pub(crate) struct PodReport {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     waiting_schedules: BTreeSet<String>,
     /// Further problems of the processes. The leader reports them, so that they reach the receivers too.
-    #[serde(deserialize_with = "cabloy_crds::lists::each_problem")]
+    #[serde(deserialize_with = "cabloy_model::reports::lists::each_problem")]
     problems: Vec<Problem>,
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{AgentFile, FirstSeen};
+use cabloy_model::files::agent_config::{AgentFile, FirstSeen};
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 

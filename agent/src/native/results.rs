@@ -22,11 +22,12 @@ mod wake_worker;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{Problem, ScheduleStatus};
-use cabloy_crds::native_requests::{NativeRequests, suspends};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::task_id::native_name;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::native_requests::{NativeRequests, suspends};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::ScheduleStatus;
+use cabloy_model::task_id::native_name;
 use cabloy_redlock::ErrorKind;
 use futures::TryStreamExt as _;
 use jiff::Timestamp;

@@ -3,7 +3,7 @@
 //! Their steps have only a connection, and return a [`QueueError`]. A person must also learn which server is meant, so
 //! the duty turns it into a [`ScheduleError`] for the log and for `/status`.
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use redis::RedisError;
 
 use super::role_client::{RoleClient, RoleError};

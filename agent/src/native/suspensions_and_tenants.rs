@@ -9,8 +9,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Target};
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::target::Target;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::timeout;

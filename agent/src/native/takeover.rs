@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Takeover};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::files::agent_config::{AgentFile, Takeover};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use prometheus_client::metrics::counter::Counter;
 use redis::{RedisResult, Script};
 

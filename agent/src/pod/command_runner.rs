@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::names::COMMANDS_FILE;
 use cabloy_engine::command_slots::CommandSlots;
 use cabloy_engine::runs::Outcome;
+use cabloy_model::names::COMMANDS_FILE;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;

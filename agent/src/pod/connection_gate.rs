@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_status::ConnectionTest;
-use cabloy_crds::redis_edit::{Blocks, RoleConnection};
+use cabloy_model::redis_edit::{Blocks, RoleConnection};
+use cabloy_model::reports::agent_status::ConnectionTest;
 
 use crate::config::files::LoadedConfig;
 

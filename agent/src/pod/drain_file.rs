@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use cabloy_crds::names::DRAINING_FILE;
+use cabloy_model::names::DRAINING_FILE;
 
 /// File that exists while the pod drains. `None`: the agent does not notify the app.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::Problem;
+use cabloy_model::reports::agent_problem::Problem;
 use parking_lot::Mutex;
 use tracing::Instrument as _;
 

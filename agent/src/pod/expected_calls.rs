@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::enums::{Framework, StartupRun};
-use cabloy_crds::task_id::TaskId;
 use cabloy_engine::startup::{StartupPlan, Task};
+use cabloy_model::enums::{Framework, StartupRun};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::task_id::TaskId;
 
 use super::Identity;
 use crate::app::health::Listener;

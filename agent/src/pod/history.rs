@@ -16,12 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::activity::{Activity, Lane, MAX_ROWS, Query};
-use cabloy_crds::agent_config::{AgentFile, RunHistory};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::history::{History, Row};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::history::RunHistory;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::activity::{Activity, Lane, MAX_ROWS, Query};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::history::{History, Row};
+use cabloy_model::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use jiff::Timestamp;
@@ -527,7 +528,7 @@ fn cap(rows: &mut Vec<Row>, limits: RunHistory) {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::history::Verdict;
+    use cabloy_model::finished_run::Verdict;
 
     use super::*;
 

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
 
 use super::Pod;
 use crate::config::files::LoadedConfig;

@@ -9,7 +9,7 @@ mod server_error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_redlock::ErrorKind;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;

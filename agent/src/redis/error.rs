@@ -7,9 +7,9 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::format::Format;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::files::format::Format;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use cabloy_redlock::ErrorKind;
 use redis::RedisError;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError};

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::is_default;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::syntax::is_default;
 use redis::{AsyncCommands as _, RedisResult};
 use serde::{Deserialize, Serialize};
 

@@ -3,12 +3,12 @@
 //! A login proves little. A proxy in front of a Redis Cluster answers everything except scripts with several keys, and
 //! a Service over a master and its replicas works on some connections.
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::names::{
     BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE,
 };
-use cabloy_crds::role_contents::RoleContents;
+use cabloy_model::role_contents::RoleContents;
 use cabloy_redlock::ErrorKind;
 use redis::Cmd;
 

@@ -49,7 +49,7 @@ pub(crate) fn duration(server: &Server) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_config::Endpoint;
+    use cabloy_model::redis_client::Endpoint;
     use cabloy_redlock::ErrorKind;
 
     use super::*;

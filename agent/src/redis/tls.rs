@@ -8,7 +8,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::HostPort;
+use cabloy_model::redis_client::HostPort;
 use cabloy_redlock::ErrorKind;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject as _;
@@ -25,7 +25,7 @@ use tokio_rustls::{TlsConnector, rustls};
 use super::error::{Detail, NodeError, classify_io, tls_error};
 use super::self_signed::Verifier;
 use super::tcp::tcp;
-use cabloy_crds::digest;
+use cabloy_model::syntax::digest;
 
 /// Delay before a server that does not answer in TLS gets a plain `PING`.
 const PLAIN_DELAY: Duration = Duration::from_millis(300);

@@ -6,8 +6,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cabloy_crds::agent_token::TOKEN_HEADER;
-use cabloy_crds::redaction::Redact;
+use cabloy_model::agent_token::TOKEN_HEADER;
+use cabloy_model::reports::redaction::Redact;
 use http::request::Parts;
 
 use super::overview::Overview;

@@ -5,9 +5,9 @@
 
 use std::sync::atomic::AtomicU64;
 
-use cabloy_crds::problem::{ProblemKind, Source};
-use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::redis_load::ServerLoad;
+use cabloy_model::problem::{ProblemKind, Source};
+use cabloy_model::reports::queue_report::QueueCounts;
+use cabloy_model::reports::redis_load::ServerLoad;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 

@@ -18,13 +18,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{AgentStatus, ReceiverStatus};
-use cabloy_crds::enums::ReceiverType;
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::alerts;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::Run;
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_model::enums::ReceiverType;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, ReceiverStatus};
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::timeout;

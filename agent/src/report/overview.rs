@@ -5,11 +5,12 @@
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::{Problem, ReceiverStatus, ScheduleStatus};
-use cabloy_crds::remedy::Place;
-use cabloy_crds::schedule_state::{ScheduleHealth, evaluate_report};
-use cabloy_crds::termination::explain_run;
+use cabloy_diagnosis::schedule_state::{ScheduleHealth, evaluate_report};
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_model::remedy::Place;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{ReceiverStatus, ScheduleStatus};
+use cabloy_model::reports::termination::explain_run;
 
 use crate::config::files::LoadedConfig;
 use crate::native::Native;

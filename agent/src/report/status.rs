@@ -9,12 +9,13 @@ mod problems;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::adoption::ClientsReport;
-use cabloy_crds::agent_status::{
-    AgentStatus, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters, Problem,
+use cabloy_model::adoption::ClientsReport;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{
+    AgentStatus, AppStatus, ConfigStatus, ElectionStatus, MasterStatus, NextMasters,
     RevisionStatus, ScheduleStatus, SigningStatus,
 };
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 
 use self::problems::{master_problem, problem, silent_startups, startup_problems, state_problems};
 use super::overview::Overview;

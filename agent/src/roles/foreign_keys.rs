@@ -8,13 +8,13 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::redis_edit::{IncomingKeys, Unverified};
-use cabloy_crds::role_contents::RoleContents;
-use cabloy_crds::role_move::RoleMove;
-use cabloy_crds::switchover::Switchover;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::redis_edit::{IncomingKeys, Unverified};
+use cabloy_model::role_contents::RoleContents;
+use cabloy_model::role_move::RoleMove;
+use cabloy_model::switchover::Switchover;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -127,7 +127,7 @@ impl<'a> Arrival<'a> {
             match prior_keys {
                 Some(PriorKeys::Foreign { key, .. }) => _ = foreign.get_or_insert(key),
                 Some(PriorKeys::Empty | PriorKeys::Own) => {
-                    self.retain(to, prefix, RETENTION).await?
+                    self.retain(to, prefix, RETENTION).await?;
                 }
                 None => {}
             }

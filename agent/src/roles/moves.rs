@@ -30,10 +30,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
-use cabloy_crds::switchover::{DEAD_AFTER, refusal_timeout};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_model::switchover::{DEAD_AFTER, refusal_timeout};
 use cabloy_redlock::ErrorKind;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::{Instant, sleep};

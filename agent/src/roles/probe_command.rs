@@ -5,8 +5,11 @@
 
 use std::path::Path;
 
-use cabloy_crds::agent_config::{AgentFile, Endpoint, HostPort};
-use cabloy_crds::{format, names::AGENT_FILE};
+use cabloy_model::{
+    files::{agent_config::AgentFile, format},
+    names::AGENT_FILE,
+    redis_client::{Endpoint, HostPort},
+};
 use cabloy_redlock::ErrorKind;
 
 use crate::config::files::{self, AppRedis, InvalidConfig};

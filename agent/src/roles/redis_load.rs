@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::redis_load::{RedisLoad, ServerLoad};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::queue_report::QueueCounts;
+use cabloy_model::reports::redis_load::{RedisLoad, ServerLoad};
 use tokio::time::Instant;
 
 use self::memory_by_role::Estimate;

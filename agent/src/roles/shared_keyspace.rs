@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Keyspace;
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::files::agent_config::installation::Keyspace;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 
 use futures::future::join_all;
 

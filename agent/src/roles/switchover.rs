@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::switchover::{Location, Switchover, SwitchoverProgress};
+use cabloy_model::switchover::{Location, Switchover, SwitchoverProgress};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::sleep;

@@ -7,13 +7,13 @@ mod open_call;
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::{FinishedRun, Verdict};
-use cabloy_crds::history::Row;
 use cabloy_engine::core::{CallRequest, Event, Kind, Success};
 use cabloy_engine::history;
 use cabloy_engine::result_write::{ResultWrite, WriteDecision};
 use cabloy_engine::runs::{Attempt, NextStep, Outcome, Run, saturating_add};
 use cabloy_engine::startup::Blocks;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::history::Row;
 use jiff::Timestamp;
 use tokio::sync::mpsc;
 use tracing::{Instrument as _, Span};

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::names::KEY_PREFIX;
 use cabloy_engine::config_version::{Announcements, LIFETIME, OwnState, VersionMonitor};
+use cabloy_model::names::KEY_PREFIX;
 use futures::future::join_all;
 use serde::de::DeserializeOwned;
 use serde_json::json;

@@ -9,12 +9,12 @@ mod links;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::any_pod::{
     ANSWER_LIFETIME, Delegate, DelegateAction, DelegateContext, Envelope, Message, TICKET_LIFETIME,
 };
 use cabloy_engine::safeguards::Rules;
 use cabloy_engine::startup::RuntimeEnvironment;
+use cabloy_model::files::agent_config::AgentFile;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -23,7 +23,7 @@ use self::links::Links;
 use crate::clock::{Clock as _, Instant, SystemClock};
 use crate::masters::memory::MemoryMaster;
 use crate::runs::Runs;
-use crate::runs::calls::{CallClock, CallDelegate, FinishedCall};
+use crate::runs::calls::{CallClock, Caller, FinishedCall};
 
 /// Interval at which a connected delegate checks whether it is still needed.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
@@ -145,7 +145,7 @@ impl Driver {
         };
 
         let ended = self.ended.clone();
-        let caller = |now| CallDelegate {
+        let caller = |now| Caller {
             runs: Arc::clone(&runs),
             ledger,
             clock: CallClock::Since(now, context.clock),

@@ -10,13 +10,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{BootState, Problem};
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::core::CallRequest;
 use cabloy_engine::gate::StartupGate;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, elapsed};
 use cabloy_engine::startup::Capabilities;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::BootState;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -292,9 +293,9 @@ fn publish_state(
 mod tests {
     use super::*;
     use crate::app::signing::SigningKeys;
-    use cabloy_crds::agent_status::AppStatus;
-    use cabloy_crds::names::AGENT_FILE;
     use cabloy_engine::startup::RuntimeEnvironment;
+    use cabloy_model::names::AGENT_FILE;
+    use cabloy_model::reports::agent_status::AppStatus;
     use serde_json::json;
 
     /// Starts the gate of a pod with this configuration.

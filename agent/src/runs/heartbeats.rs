@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cabloy_crds::names::KEY_PREFIX;
 use cabloy_engine::silent_runs::{INTERVAL, LIFETIME};
+use cabloy_model::names::KEY_PREFIX;
 use futures::future::join_all;
 use tokio::time::{Instant, MissedTickBehavior, timeout};
 

@@ -6,13 +6,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Target, WarmUpTarget};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::target::{Target, WarmUpTarget};
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 

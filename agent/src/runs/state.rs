@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::history::Row;
-use cabloy_crds::task_id::TaskId;
 use cabloy_engine::any_pod::{Envelope, Member, Message};
 use cabloy_engine::core::{CallRequest, Core};
 use cabloy_engine::ledger_copy::LedgerCopy;
 use cabloy_engine::runs::{OutcomeKind, Run};
 use cabloy_engine::silent_runs::HeartbeatMonitor;
 use cabloy_engine::startup::Capabilities;
+use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::reports::history::Row;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::{AwaitedPod, Problem, StartupStatus};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{AwaitedPod, StartupStatus};
 
 #[derive(Debug, Default)]
 pub(crate) struct StatusBoard {

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::names::AGENT_FILE;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use http::{Request, StatusCode, header};
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,

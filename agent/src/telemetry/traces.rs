@@ -15,9 +15,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Target, Tracing};
-use cabloy_crds::agent_status::{FinishedRun, Problem};
 use cabloy_engine::record_id::RecordId;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::files::agent_config::tracing::Tracing;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::reports::agent_problem::Problem;
 use jiff::Timestamp;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue};
@@ -31,9 +33,9 @@ use crate::app::Call;
 use crate::app::trace_context::Context;
 use crate::config::reload::ConfigState;
 use crate::telemetry::metrics::ByResult;
-use cabloy_crds::digest;
 use cabloy_engine::core::Success;
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind};
+use cabloy_model::syntax::digest;
 
 /// Maximum number of waiting spans, which take some megabytes. Further ones are dropped.
 const CAPACITY: usize = 2_048;

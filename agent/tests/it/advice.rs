@@ -1,7 +1,8 @@
 //! A test causes a common problem, does what its message says, and sees the problem end.
 
-use cabloy_crds::agent_status::{AgentStatus, Problem};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::redis::Redis;
 use serde_json::json;
 use tokio::net::TcpSocket;

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use crate::harness::{SOON, Stage, schedule, startup};
 use cabloy_agent::app::signing::SigningKeys;
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, StartupState, Verdict};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use cabloy_testkit::cabloy::{self, APP, Answer, Event, Pod};
 use cabloy_testkit::mariadb::MariaDb;
 use cabloy_testkit::process::child_command;
@@ -591,7 +592,7 @@ async fn each_run_is_once_over_all_workers(app: &App) {
 /// Checks that a bean can stop a cancelled run, and that the run finishes if the bean ignores the signal.
 fn a_closed_connection_aborts_the_signal_of_beans(app: &App) {
     let output = child_command("node")
-        .arg(npm::fixture("cabloyjs").join("cancel.mjs"))
+        .arg(npm::fixture("libraries/cabloyjs").join("cancel.mjs"))
         .arg(app.pod.port().to_string())
         .arg(app.pod.home().join("events"))
         .output()

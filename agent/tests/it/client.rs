@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::harness::{Agent, Pod, SOON, Stage, get, schedule};
-use cabloy_crds::agent_status::{FinishedRun, Verdict};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command, spawn, tail};
 use cabloy_testkit::redis::Redis;
@@ -29,7 +29,7 @@ fn script(name: &str) -> PathBuf {
 fn the_client_passes_its_own_tests_on_each_node() {
     // `preload` contains koa and the ioredis of `CabloyJS` 4. `redlock` contains a newer ioredis.
     let v4 = npm::modules("preload");
-    let newer = npm::modules("redlock");
+    let newer = npm::modules("libraries/redlock");
     let dir = tempfile::TempDir::with_prefix("cabloy-client-").unwrap();
     let runs = [
         ("node12", vec![&v4]),
@@ -130,7 +130,7 @@ fn with_key(stage: &Stage, agent: Pod) -> Pod {
 
 /// Waits for a result of a schedule that `enough` accepts.
 async fn result(agent: &Agent, name: &str, enough: impl Fn(&FinishedRun) -> bool) -> FinishedRun {
-    let found = |status: &cabloy_crds::agent_status::AgentStatus| {
+    let found = |status: &cabloy_model::reports::agent_status::AgentStatus| {
         let schedule = status
             .schedules
             .iter()

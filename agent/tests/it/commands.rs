@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::CommandTarget;
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::files::agent_config::target::CommandTarget;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Pod;
 use cabloy_testkit::process::{Process, child_command};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::redis::Redis;
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use cabloy_agent::circuit_breaker::OptionalTask;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
 use clap::ValueEnum as _;
 use futures::{StreamExt as _, stream};

@@ -11,7 +11,7 @@ use cabloy_agent::{
     },
     redis::Server,
 };
-use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::stalls::StallMonitor;
 use cabloy_testkit::wait;

@@ -1,8 +1,9 @@
 //! Tests that a schedule is never called ok without evidence.
 
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::{Evidence, Health, ScheduleHealth, evaluate};
+use cabloy_diagnosis::schedule_state::{Evidence, Health, ScheduleHealth, evaluate};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use cabloy_testkit::redis::{Redis, clock};
 use cabloy_testkit::{require, wait};
 use jiff::Timestamp;

@@ -1,8 +1,8 @@
 //! Real agents show and remove the failed jobs of the real `BullMQ` of `CabloyJS` 4 and Vona.
 
 use cabloy_agent::native::queues::job_data::{self, JobDataError};
-use cabloy_crds::job_request::{JobReceipt, JobSelector};
-use cabloy_crds::queue_report::{FailedJobs, MAX_JOB_DATA};
+use cabloy_model::job_request::{JobReceipt, JobSelector};
+use cabloy_model::reports::queue_report::{FailedJobs, MAX_JOB_DATA};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{npm, require, wait};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Headers that the user has configured, with real agents.
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use serde_json::json;
 
 use crate::harness::{Answer, Call, Stage, schedule};

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::history::{History, Row, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::activity::{Activity, Query};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::history::{History, Row};
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};

@@ -3,8 +3,8 @@
 use std::io::Write as _;
 use std::os::unix::net::UnixStream;
 
-use cabloy_crds::names::APP_SOCKET;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::names::APP_SOCKET;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;
 use serde_json::json;

@@ -25,9 +25,9 @@ struct Library {
 
 impl Library {
     fn start(name: &str, servers: &[Redis]) -> Self {
-        let modules = npm::modules("redlock");
+        let modules = npm::modules("libraries/redlock");
         let mut node = child_command("node");
-        node.arg(npm::fixture("redlock").join("client.js"))
+        node.arg(npm::fixture("libraries/redlock").join("client.js"))
             .args([name, LOCK])
             .env("NODE_PATH", modules);
         node.args(

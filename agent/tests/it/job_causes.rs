@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::queue_report::FailedJobs;
+use cabloy_model::reports::queue_report::FailedJobs;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{release::Release, require, wait};
 use serde_json::json;

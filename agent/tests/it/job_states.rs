@@ -2,9 +2,9 @@
 
 use std::process::Child;
 
-use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::job_report::{Job, JobState, Jobs};
+use cabloy_model::reports::queue_report::{QueueCounts, QueueReport};
 use cabloy_testkit::process::{child_command, spawn};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{npm, require, wait};
@@ -99,7 +99,7 @@ impl World {
             .find(|problem| problem.reason == kind)
             .unwrap()
             .message
-            .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"))
+            .written_for(&cabloy_model::remedy::Place::of_app("prod", "shop"))
             .to_string()
     }
 
@@ -158,13 +158,13 @@ impl Drop for World {
 
 fn start_worker(library: &str, server: &Redis, jobs: &Value, is_fixed: bool) -> Child {
     let mut node = child_command("node");
-    node.arg(npm::fixture("cabloyjs").join("worker.mjs"))
+    node.arg(npm::fixture("libraries/cabloyjs").join("worker.mjs"))
         .args([
             library,
             &server.addr().port().to_string(),
             &jobs.to_string(),
         ])
-        .env("NODE_PATH", npm::modules("cabloyjs"));
+        .env("NODE_PATH", npm::modules("libraries/cabloyjs"));
     if is_fixed {
         node.env("FIXED", "1");
     }

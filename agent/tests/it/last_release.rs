@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::ScheduleStatus;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use serde_json::json;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::{AgentStatus, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::wait;
 use serde_json::json;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cabloy_agent::redis::error::NodeError;
 use cabloy_agent::redis::role_connections::RoleConnections;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::json;
@@ -76,7 +76,7 @@ async fn a_report_of_a_process_beyond_the_limit_is_dropped_with_a_hint() {
     let socket = stage
         .dir()
         .join("state-a")
-        .join(cabloy_crds::names::APP_SOCKET);
+        .join(cabloy_model::names::APP_SOCKET);
     let mut process = wait::until("the socket", SOON, async || UnixStream::connect(&socket)).await;
     // The agent closes the socket before the end.
     _ = process.write_all(format!("{}\n", json!({"closed": ["x".repeat(1 << 20)]})).as_bytes());

@@ -1,7 +1,7 @@
 //! Tests of what agents report after the only master has lost its data.
 
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
 use serde_json::json;
 
 use crate::harness::{Agent, Stage, leader, schedule};

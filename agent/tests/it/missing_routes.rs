@@ -1,6 +1,7 @@
 //! Tests of apps whose workloads have different routes.
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState, Verdict};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use serde_json::json;
 
 use crate::harness::{Answer, Call, Pod, RARELY_MS, Stage, schedule, startup};

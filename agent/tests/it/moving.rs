@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::harness::{Agent, Call, SOON, Stage, schedule, skipped};
-use cabloy_crds::agent_status::{AgentStatus, ElectionStatus};
+use cabloy_model::reports::agent_status::{AgentStatus, ElectionStatus};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::stalls::StallMonitor;
 use serde_json::{Value, json};

@@ -1,7 +1,8 @@
 //! Native schedules of a Vona app as `BullMQ` 5 stores them. Writing them directly is much quicker than an app.
 
-use cabloy_crds::agent_status::{AgentStatus, Problem};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::redis::Redis;
 use jiff::Timestamp;
 use serde_json::{Value, json};

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use axum::http::request::Parts;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;

@@ -1,7 +1,7 @@
 //! Real agents count the queues of the real `BullMQ` of `CabloyJS` 4 and Vona.
 
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{FailedJobs, QueueCounts, QueueReport};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::queue_report::{FailedJobs, QueueCounts, QueueReport};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{npm, require, wait};
 use serde_json::{Value, json};

@@ -2,7 +2,8 @@
 //! results of earlier calls, and does not wait for their deadlines.
 
 use crate::harness::{Agent, Answer, Call, Stage, schedule, startup};
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, Verdict};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::AgentStatus;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

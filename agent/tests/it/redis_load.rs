@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_load::ServerLoad;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::reports::redis_load::ServerLoad;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::{npm, require, wait};
 use serde_json::{Value, json};

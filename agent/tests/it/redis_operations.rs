@@ -15,9 +15,9 @@ use cabloy_agent::{
     election::{ErrorKind, Masters, Term},
     redis::Server,
 };
-use cabloy_crds::agent_config::{Endpoint, HostPort};
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::{Endpoint, HostPort};
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Builder, Redis, Version};

@@ -14,8 +14,8 @@ use cabloy_agent::native::schedules::store::{Keys, Restore, RestoreLog, Store};
 use cabloy_agent::native::takeover::NativeSchedules;
 use cabloy_agent::redis::dial::Connection;
 use cabloy_agent::redis::role_connections::RoleConnections;
-use cabloy_crds::agent_config::Guard;
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::Guard;
 use cabloy_testkit::npm;
 use cabloy_testkit::process::{child_command, spawn};
 use cabloy_testkit::redis::Redis;
@@ -100,11 +100,11 @@ impl Bench {
 
     fn command(&self, args: &[&str]) -> Command {
         let mut node = child_command("node");
-        node.arg(npm::fixture("cabloyjs").join("repeat.mjs"))
+        node.arg(npm::fixture("libraries/cabloyjs").join("repeat.mjs"))
             .arg(self.kind.name)
             .arg(self.server.addr().port().to_string())
             .args(args);
-        node.env("NODE_PATH", npm::modules("cabloyjs"));
+        node.env("NODE_PATH", npm::modules("libraries/cabloyjs"));
         node
     }
 

@@ -3,8 +3,9 @@
 use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::{AgentStatus, ScheduleStatus, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use cabloy_testkit::wait;
 use jiff::Timestamp;
 use serde_json::json;

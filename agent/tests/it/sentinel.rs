@@ -7,7 +7,7 @@ use cabloy_agent::{
     election::{NodeError, Term},
     redis::Server,
 };
-use cabloy_crds::agent_config::{Endpoint, HostPort};
+use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use cabloy_testkit::wait;

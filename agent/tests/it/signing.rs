@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::harness::{SOON, Stage, get, schedule};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::{npm, wait};
@@ -40,9 +40,9 @@ impl App {
         let port = free_port().unwrap();
         let mut command = child_command("node");
         command
-            .arg(npm::fixture("webhooks").join("app.js"))
+            .arg(npm::fixture("apps/webhooks").join("app.js"))
             .arg(port.to_string())
-            .arg(npm::modules("webhooks"));
+            .arg(npm::modules("apps/webhooks"));
         command.args(KEYS);
         Self {
             port,

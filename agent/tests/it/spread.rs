@@ -96,7 +96,7 @@ async fn four_pods_get_two_of_eight_shards_each_and_only_those_of_a_dead_pod_rep
         .calls_until("two retries", |calls| calls.len() >= 10)
         .await;
     stage.answer("/settle", Answer::Status(200));
-    let done = |status: &cabloy_crds::agent_status::AgentStatus| {
+    let done = |status: &cabloy_model::reports::agent_status::AgentStatus| {
         status
             .schedules
             .iter()
@@ -201,7 +201,7 @@ async fn runs_wait_for_a_pod_of_their_workload_and_for_room_in_it() {
         .edit(|file| file["app"]["maxConcurrentCalls"] = json!(3));
     edit_shards(&stage, "triggers", &json!([{"id": "now"}]));
     let web = stage.agent("web").workload("web").start();
-    let says_why = |schedule: &cabloy_crds::agent_status::ScheduleStatus| {
+    let says_why = |schedule: &cabloy_model::reports::agent_status::ScheduleStatus| {
         schedule
             .retry
             .as_ref()

@@ -1,7 +1,7 @@
 //! Tests of startup tasks whose releases overlap, fail and are deployed again.
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
-use cabloy_crds::task_id::TaskRevision;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState, StartupStatus};
+use cabloy_model::task_id::TaskRevision;
 use cabloy_testkit::release::Release;
 use cabloy_testkit::require;
 use serde_json::{Value, json};

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use cabloy_testkit::redis::clock;
 use cabloy_testkit::require;
 use serde_json::{Value, json};

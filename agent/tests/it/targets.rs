@@ -49,10 +49,10 @@ impl App {
     /// Starts the app with additional settings for its connection to Redis.
     async fn start_with(framework: &str, server: &Redis, settings: &[&str]) -> Self {
         let mut node = child_command("node");
-        node.arg(npm::fixture("cabloyjs").join("app.mjs"))
+        node.arg(npm::fixture("libraries/cabloyjs").join("app.mjs"))
             .args([framework, &server.addr().port().to_string()]);
         node.args(settings);
-        node.env("NODE_PATH", npm::modules("cabloyjs"))
+        node.env("NODE_PATH", npm::modules("libraries/cabloyjs"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
         let mut process = spawn(node).unwrap();

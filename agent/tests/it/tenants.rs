@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::job_report::Jobs;
-use cabloy_crds::queue_report::{FailedJobs, QueueCounts, QueueReport};
+use cabloy_model::reports::job_report::Jobs;
+use cabloy_model::reports::queue_report::{FailedJobs, QueueCounts, QueueReport};
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;

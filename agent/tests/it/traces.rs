@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use crate::harness::{Answer, Call, SOON, Stage, schedule, startup};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait;
@@ -406,7 +406,7 @@ async fn a_missing_collector_delays_no_tick_and_is_used_once_it_is_back() {
         file["schedules"] = json!([tick]);
     });
     let mut agent = stage.agent("a").start();
-    let away = |status: &cabloy_crds::agent_status::AgentStatus| {
+    let away = |status: &cabloy_model::reports::agent_status::AgentStatus| {
         status
             .problems
             .iter()

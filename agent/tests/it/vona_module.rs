@@ -10,7 +10,7 @@ use cabloy_testkit::process::child_command;
 #[ignore = "e2e"]
 fn the_module_for_vona_fits_the_types_of_vona() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let modules = npm::modules("vona");
+    let modules = npm::modules("apps/vona");
     let dir = tempfile::TempDir::with_prefix("cabloy-vona-module-").unwrap();
     let packages = dir.path().join("node_modules");
     npm::link(&modules, &packages).unwrap();
@@ -21,7 +21,11 @@ fn the_module_for_vona_fits_the_types_of_vona() {
     )
     .unwrap();
     for file in ["tsconfig.json", "wrong.ts"] {
-        fs::copy(npm::fixture("vona/types").join(file), dir.path().join(file)).unwrap();
+        fs::copy(
+            npm::fixture("apps/vona/types").join(file),
+            dir.path().join(file),
+        )
+        .unwrap();
     }
 
     let mut command = child_command("node");

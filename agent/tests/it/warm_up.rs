@@ -1,6 +1,6 @@
 //! Tests how an agent warms up a real `CabloyJS` 4 backend.
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_testkit::cabloy::{self, APP, BOOT, HEALTH, Project};
 use cabloy_testkit::process::signal;
 use cabloy_testkit::redis::Redis;
@@ -64,7 +64,7 @@ async fn every_worker_takes_jobs_of_every_tenant_before_the_pod_is_ready() {
         }
     })
     .await;
-    let locked = |problem: &cabloy_crds::agent_status::Problem| {
+    let locked = |problem: &cabloy_model::reports::agent_problem::Problem| {
         problem.reason == ProblemKind::InstanceLocked
             && problem.message.contains("nobody")
             && !problem.message.contains("acme")

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::os::unix::net::UnixStream;
 
-use cabloy_crds::names::APP_SOCKET;
+use cabloy_model::names::APP_SOCKET;
 use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;

@@ -10,8 +10,8 @@ use cabloy_agent::{
     election::{Candidacy, Elector, Masters, Pod, Role, Timing},
     redis::Server,
 };
-use cabloy_crds::agent_config::{Endpoint, HostPort};
 use cabloy_engine::{record_id::RecordId, schedule::ScheduleState};
+use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use futures::future::select_all;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use axum::Router;
-use cabloy_crds::names::{AGENT_FILE, AGENT_PORT, CLIENT_FILE, role_file};
 use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::names::{AGENT_FILE, AGENT_PORT, CLIENT_FILE, role_file};
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::try_until;

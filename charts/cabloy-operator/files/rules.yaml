@@ -94,7 +94,7 @@ groups:
           )
 
       # The agents' part works without the operator. The reasons are those with the alert WorkAtRisk in the table of
-      # crds/src/model/problem.rs, and a test there prints this list.
+      # crates/model/src/problem.rs, and a test there prints this list.
       - record: cabloy:work_problems
         expr: |
           max by (namespace, cabloy_io_cluster, reason) (

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
-use cabloy_crds::agent_token::{AgentToken, TOKEN_HEADER};
+use cabloy_model::agent_token::{AgentToken, TOKEN_HEADER};
 use http::StatusCode;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;

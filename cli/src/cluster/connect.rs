@@ -19,8 +19,8 @@ use crate::exit_code::Failure;
 use crate::invocation::command_name;
 use crate::model::app::App;
 use crate::terminal;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::remedy::{Place, Shell};
+use cabloy_model::remedy::{Place, Shell};
+use cabloy_model::syntax::invocation::Invocation;
 
 /// Where the app runs.
 #[derive(Clone, Debug, Default, Args)]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::names::AGENT_PORT;
+use cabloy_model::names::AGENT_PORT;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use hyper_util::client::legacy::Client as HttpClient;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use kube::{Client, client::Body};

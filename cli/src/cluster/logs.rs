@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::message;
+use cabloy_model::message::Message;
 use futures::AsyncBufReadExt as _;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;

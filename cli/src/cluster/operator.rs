@@ -8,9 +8,9 @@ use kube::{Api, ResourceExt as _};
 
 use super::{Cluster, failure};
 use crate::exit_code::Failure;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::remedy::Remedy;
 
 /// Timeout of the check. A command works without its result.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
-use cabloy_crds::names::AGENT_PORT;
+use cabloy_model::names::AGENT_PORT;
 use serde::de::DeserializeOwned;
 
 use super::{AgentRequest, Cluster, Forwarding, NO_STATUS, STATUS_ENDPOINT, describe};

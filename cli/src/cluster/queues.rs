@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::Jobs;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::names::AGENT_CONTAINER;
-use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
+use cabloy_diagnosis::finding::Finding;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::names::AGENT_CONTAINER;
+use cabloy_model::reports::job_report::Jobs;
+use cabloy_model::reports::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
+use cabloy_model::syntax::job_pattern::JobPattern;
 
 use crate::cluster::Cluster;
 use crate::exit_code::Failure;
@@ -45,7 +45,7 @@ impl Cluster {
         for problem in report
             .queues
             .iter()
-            .filter_map(cabloy_crds::queue_report::QueueCounts::stalling_warning)
+            .filter_map(cabloy_model::reports::queue_report::QueueCounts::stalling_warning)
         {
             let finding = Finding::from(&problem);
             for findings in [&mut app.diagnosis, &mut app.problems] {

@@ -13,7 +13,7 @@ impl Cluster {
     /// Returns whether the user may make requests, which edit the resource.
     pub async fn may_act(&self) -> Result<bool, Failure> {
         self.may(ResourceAttributes {
-            group: Some(cabloy_crds::names::GROUP.to_owned()),
+            group: Some(cabloy_model::names::GROUP.to_owned()),
             resource: Some("cabloyclusters".to_owned()),
             verb: Some("patch".to_owned()),
             ..ResourceAttributes::default()

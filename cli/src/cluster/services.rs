@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::message;
-use cabloy_crds::problem::{Advice, Layer};
+use cabloy_model::message;
+use cabloy_model::problem::{Advice, Layer};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Api;
 use kube::api::ListParams;

@@ -1,6 +1,6 @@
 //! Inspects many apps, as `status --all-namespaces` does. Each takes several requests, so they run side by side.
 
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::resource::CabloyCluster;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Cluster;

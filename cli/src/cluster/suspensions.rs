@@ -1,10 +1,10 @@
 //! Reads which suspensions the operator has handed to the agents. An annotation alone stops no schedule.
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::object_names::{SUSPEND, agent_config_map};
-use cabloy_crds::problem::ConditionStatus;
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::condition::ConditionStatus;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::names::AGENT_FILE;
+use cabloy_model::object_names::{SUSPEND, agent_config_map};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt as _};
 

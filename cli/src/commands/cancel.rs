@@ -3,8 +3,8 @@
 mod job;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::FinishedRun;
-use cabloy_crds::invocation::Invocation;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::syntax::invocation::Invocation;
 use clap::Args;
 use jiff::Timestamp;
 

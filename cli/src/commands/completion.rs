@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 use clap::{Command, FromArgMatches as _};
 use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate, Shell};

@@ -26,8 +26,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cabloy_agent::masters::memory::MemoryMaster;
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::task_id::TaskId;
 use clap::Args;
 use jiff::Timestamp;
 use tokio::signal::unix::{SignalKind, signal};

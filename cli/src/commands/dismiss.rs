@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::request::Request;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::request::Request;
+use cabloy_model::task_id::TaskId;
 use clap::Args;
 
 use crate::cluster::ClusterArgs;

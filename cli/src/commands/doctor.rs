@@ -2,13 +2,12 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::remedy::Place;
-use cabloy_crds::texts::EN;
-use cabloy_crds::{
-    CabloyCluster,
-    diagnosis::Finding,
-    problem::{Advice, ConditionStatus, ConditionType, ProblemKind},
-    schedule_state::Health,
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_diagnosis::{finding::Finding, schedule_state::Health, texts::EN};
+use cabloy_model::{
+    condition::{ConditionStatus, ConditionType},
+    problem::{Advice, ProblemKind},
+    remedy::Place,
 };
 use jiff::tz::TimeZone;
 use k8s_openapi::{

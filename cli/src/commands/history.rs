@@ -1,9 +1,10 @@
 //! `cabloy history`: lists the past runs of one schedule or startup task, or of all.
 
-use cabloy_crds::activity::{NamedRow, Query};
-use cabloy_crds::history::{Row, Verdict};
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::texts::{EN, fill};
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::activity::{NamedRow, Query};
+use cabloy_model::reports::history::Row;
+use cabloy_model::syntax::one_line::one_line;
 use clap::Args;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};

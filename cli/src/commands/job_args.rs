@@ -1,7 +1,7 @@
 //! Options with which several commands select one job.
 
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_request::JobSelector;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::syntax::job_pattern::JobPattern;
 use clap::{ArgGroup, Args};
 
 /// The options follow the name of the queue. The group `one_job` has both ways to write an id.

@@ -3,13 +3,13 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_request::{JobAction, JobReceipt, JobRequest, JobSelector};
-use cabloy_crds::queue_report::FailedJobs;
-use cabloy_crds::request::Request;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::{EN, fill};
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::job_request::{JobAction, JobReceipt, JobRequest, JobSelector};
+use cabloy_model::reports::queue_report::FailedJobs;
+use cabloy_model::request::Request;
+use cabloy_model::syntax::invocation::Invocation;
+use cabloy_model::syntax::job_pattern::JobPattern;
+use cabloy_model::task_id::TaskId;
 use clap::Args;
 
 use super::job_args::JobArgs;

@@ -3,8 +3,8 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::agent_status::ReceiverStatus;
-use cabloy_crds::request::Request;
+use cabloy_model::reports::agent_status::ReceiverStatus;
+use cabloy_model::request::Request;
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 

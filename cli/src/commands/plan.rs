@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::resource::CabloyCluster;
 use cabloy_operator::observe_once;
 use cabloy_plan::{
     ObservedState, Prepared, Requests, Settings, ValidatedCluster, WorkloadPlan, build,

@@ -6,10 +6,10 @@ mod open;
 
 use std::fmt::Write as _;
 
-use cabloy_crds::framework_keys::{DEFAULT_TENANT, NO_TENANT};
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::queue_report::{Cursor, QueueCounts, QueueReport};
-use cabloy_crds::texts::{EN, fill};
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::framework_keys::{DEFAULT_TENANT, NO_TENANT};
+use cabloy_model::reports::queue_report::{Cursor, QueueCounts, QueueReport};
+use cabloy_model::syntax::job_pattern::JobPattern;
 use clap::Args;
 use jiff::Timestamp;
 
@@ -205,7 +205,7 @@ fn lower_first(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::queue_report::Keyspace;
+    use cabloy_model::reports::queue_report::Keyspace;
     use serde_json::json;
 
     use super::*;

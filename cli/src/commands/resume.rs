@@ -1,7 +1,7 @@
 //! `cabloy resume`: starts suspended schedules again.
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::invocation::Invocation;
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::syntax::invocation::Invocation;
 
 use crate::exit_code::Failure;
 use crate::suspension::{Action, SuspendArgs, await_leader};

@@ -3,8 +3,8 @@
 use std::time::Instant;
 
 use anyhow::anyhow;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::request::{Request, new_id};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::request::{Request, new_id};
 use clap::Args;
 use jiff::Timestamp;
 

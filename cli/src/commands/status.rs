@@ -6,7 +6,7 @@ mod short;
 use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
 
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 use clap::Args;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! `cabloy suspend`: stops schedules without an edit of the manifest.
 
-use cabloy_crds::suspension::MAX_REASON;
+use cabloy_model::suspension::MAX_REASON;
 use clap::Args;
 
 use crate::exit_code::Failure;
@@ -43,7 +43,7 @@ pub async fn run(args: SuspendWithReasonArgs) -> Result<(), Failure> {
         args.cluster.command(&resume),
     ));
     if args.all && crate::model::app::build::may_have_unlisted_native(&cluster.resource().await?) {
-        terminal::print(&format!("{}\n", cabloy_crds::texts::EN.not_watched));
+        terminal::print(&format!("{}\n", cabloy_diagnosis::texts::EN.not_watched));
     }
     Ok(())
 }

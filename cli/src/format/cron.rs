@@ -1,7 +1,8 @@
 //! Says a cron expression in words.
 
-use cabloy_crds::cron::{self, Fields, SpecialDay};
-use cabloy_crds::texts::Texts;
+use cabloy_diagnosis::texts::Texts;
+use cabloy_model::syntax::cron;
+use cabloy_model::syntax::cron::fields::{Fields, SpecialDay};
 
 /// Maximum number of times of day that are listed.
 const MAX_TIMES: usize = 6;
@@ -127,7 +128,7 @@ impl Phrases<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cabloy_crds::texts::{EN, ZH};
+    use cabloy_diagnosis::texts::{EN, ZH};
 
     #[test]
     fn expressions_are_said_in_both_languages() {

@@ -3,46 +3,33 @@
 pub mod build;
 mod sentences;
 
-use std::collections::BTreeMap;
-
-use cabloy_crds::agent_token::AgentToken;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Place;
-use cabloy_crds::{
-    CabloyCluster, CabloyClusterStatus,
-    agent_status::{
-        AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
-    },
+use cabloy_crds::resource::status::{
+    ChangeStatus, NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus, StartupStatus,
+    SwitchoverStatus,
+};
+use cabloy_diagnosis::finding::Finding;
+use cabloy_model::{
+    agent_token::AgentToken,
     agent_version::{OLDEST_AGENT, is_unsupported},
-    diagnosis::{Finding, has_quorum},
     enums::Framework,
     job_request::{JobAction, JobReceipt},
-    problem::{ConditionStatus, ProblemKind, Source},
-    queue_report::QueueCounts,
+    problem::ProblemKind,
     redis_edit::EditStep,
-    resource::{
-        ChangeStatus, NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus,
-        StartupStatus, SwitchoverStatus,
+    remedy::Place,
+    reports::{
+        agent_status::{MasterStatus, ReceiverStatus, RemovedRun, RunStatus},
+        queue_report::QueueCounts,
     },
-    schedule_state::Health,
-    suspension::Suspensions,
     task_id::TaskId,
-    texts::{Texts, fill},
 };
 use cabloy_plan::pod_fault::PodFault;
-use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
-use k8s_openapi::api::{core::v1 as core, events::v1::Event};
-use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::exit_code::Failure;
-use crate::format::in_zone;
-use crate::invocation::command_name;
 use crate::lookup::{find, select};
-use crate::model::pod::{Pod, message, pod};
-use crate::model::problems::{Observations, Operator};
-use crate::model::schedule::{Schedule, Sources};
+use crate::model::pod::Pod;
+use crate::model::schedule::Schedule;
 use crate::model::startup_reports::StartupReport;
 
 /// State of an app.
@@ -83,7 +70,7 @@ pub struct App {
     pub framework: Framework,
     pub pods: Vec<Pod>,
     /// Number of ready pods that have no agent, as during the first rollout. `pods` lacks them.
-    #[serde(skip_serializing_if = "cabloy_crds::is_default")]
+    #[serde(skip_serializing_if = "cabloy_model::syntax::is_default")]
     pub pods_without_agent: usize,
     pub roles: Vec<RoleStatus>,
     /// Step of an edit of Redis that is under way.
@@ -112,7 +99,7 @@ pub struct App {
     #[serde(skip)]
     pub watches_redis: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub redis_servers: Vec<cabloy_crds::redis_load::ServerLoad>,
+    pub redis_servers: Vec<cabloy_model::reports::redis_load::ServerLoad>,
     /// Receivers of messages, as the leader reports them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub receivers: Vec<ReceiverStatus>,

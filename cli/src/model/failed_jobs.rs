@@ -1,8 +1,8 @@
 //! Describes a list of failed jobs, for the terminal and the dashboard. This module does no I/O.
 
-use cabloy_crds::job_causes::Cause;
-use cabloy_crds::queue_report::{FailedJobs, QueueCounts};
-use cabloy_crds::texts::{Texts, fill};
+use cabloy_diagnosis::texts::{Texts, fill};
+use cabloy_model::reports::job_causes::Cause;
+use cabloy_model::reports::queue_report::{FailedJobs, QueueCounts};
 use jiff::Timestamp;
 
 use super::jobs::{named_tenant, request_time};
@@ -77,8 +77,8 @@ pub fn has_stalled_job(failed: &FailedJobs) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::job_causes::Causes;
-    use cabloy_crds::texts::EN;
+    use cabloy_diagnosis::texts::EN;
+    use cabloy_model::reports::job_causes::Causes;
 
     use super::*;
     use crate::fixtures::{failed_jobs, queues};

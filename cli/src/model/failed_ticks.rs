@@ -1,10 +1,10 @@
 //! Finds what `cabloy run --failed` repeats, and what `cabloy dismiss` dismisses. This module does no I/O.
 
-use cabloy_crds::agent_status::FinishedRun;
-use cabloy_crds::failed_ticks::{FailedTickRange, FailedTicks};
-use cabloy_crds::request::person_of;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::Texts;
+use cabloy_diagnosis::texts::Texts;
+use cabloy_model::failed_ticks::{FailedTickRange, FailedTicks};
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::request::person_of;
+use cabloy_model::task_id::TaskId;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::history::History;
-use cabloy_crds::task_id::TaskId;
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::reports::activity::{Activity, Query};
+use cabloy_model::reports::history::History;
+use cabloy_model::task_id::TaskId;
 
 use crate::exit_code::Failure;
 use crate::lookup::find;

@@ -1,12 +1,12 @@
 //! Describes a single job and the requests for jobs, for the terminal and the dashboard. This module does no I/O.
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::is_named_tenant;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::job_request::{JobAction, JobSelector};
-use cabloy_crds::queue_report::{JobData, JobDetails, MAX_JOB_DATA};
-use cabloy_crds::texts::{Texts, fill};
+use cabloy_diagnosis::texts::{Texts, fill};
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::is_named_tenant;
+use cabloy_model::job_request::{JobAction, JobSelector};
+use cabloy_model::reports::job_report::{Job, JobState, Jobs};
+use cabloy_model::reports::queue_report::{JobData, JobDetails, MAX_JOB_DATA};
+use cabloy_model::syntax::invocation::Invocation;
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
 use crate::exit_code::Failure;
@@ -188,7 +188,7 @@ pub fn remark_on_data(data: &Result<JobData, String>, texts: &Texts) -> Option<S
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::texts::EN;
+    use cabloy_diagnosis::texts::EN;
     use serde_json::json;
 
     use super::*;

@@ -1,8 +1,8 @@
 //! Finds the log of an open run, and follows the run from one attempt to the next. This module does no I/O.
 
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::history::Row;
-use cabloy_crds::task_id::{TaskId, is_native};
+use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::reports::history::Row;
+use cabloy_model::task_id::{TaskId, is_native};
 use jiff::Timestamp;
 
 use crate::model::app::App;

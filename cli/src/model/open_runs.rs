@@ -1,6 +1,6 @@
 //! Finds the open runs that a request to cancel is about.
 
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 
 use crate::exit_code::{Failure, needs_takeover};

@@ -3,20 +3,20 @@
 //! The status has the operator's diagnosis, which may be seconds old, or hours if the operator is down. So the answers
 //! of agents replace the parts of it that they know better.
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::diagnosis::reported::{self, Report};
-use cabloy_crds::diagnosis::{Finding, diagnose};
-use cabloy_crds::failed_ticks::FailedTicks;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::{ConditionStatus, ConditionType, ProblemKind, Source, Trait};
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::resource::RequestStatus;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::task_id::{TaskId, is_native};
-use cabloy_crds::texts::{EN, fill};
+use cabloy_crds::resource::status::{CabloyClusterStatus, RequestStatus};
+use cabloy_diagnosis::finding::reported::{self, Report};
+use cabloy_diagnosis::finding::{Finding, diagnose};
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::condition::{ConditionStatus, ConditionType};
+use cabloy_model::failed_ticks::FailedTicks;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::{ProblemKind, Source, Trait};
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::task_id::{TaskId, is_native};
 use cabloy_plan::pod_fault::PodFault;
 
 use crate::model::pod::Pod;
@@ -258,7 +258,7 @@ fn not_repeated(name: &str, failed: &FailedTicks) -> Option<Message> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use cabloy_crds::diagnosis::shown;
+    use cabloy_diagnosis::finding::shown;
     use serde_json::json;
 
     use super::*;
@@ -323,7 +323,7 @@ mod tests {
     fn while_the_operator_is_down_the_agents_replace_its_old_problems() {
         let mut agent = leader();
         agent.schedules.clear();
-        agent.election = Some(cabloy_crds::agent_status::ElectionStatus::default());
+        agent.election = Some(cabloy_model::reports::agent_status::ElectionStatus::default());
         agent.problems =
             serde_json::from_value(json!([{ "reason": "AppUnhealthy", "message": "" }])).unwrap();
         let stored = [ProblemKind::WrongPassword];

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use cabloy_crds::queue_report::{QueueCounts, QueueLimit, QueueReport, StallingJob};
-use cabloy_crds::texts::{Texts, fill};
+use cabloy_diagnosis::texts::{Texts, fill};
+use cabloy_model::reports::queue_report::{QueueCounts, QueueLimit, QueueReport, StallingJob};
 use jiff::{SignedDuration, Timestamp};
 
 use super::app::App;

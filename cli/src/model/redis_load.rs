@@ -1,9 +1,9 @@
 //! Describes the load of the Redis servers and the edit that helps, for the terminal and the dashboard.
 
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
-use cabloy_crds::problem::ConditionType;
-use cabloy_crds::redis_load::{ServerLoad, UNKNOWN};
+use cabloy_diagnosis::finding::Finding;
+use cabloy_model::condition::ConditionType;
+use cabloy_model::names::{QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_model::reports::redis_load::{ServerLoad, UNKNOWN};
 use serde::Serialize;
 
 use crate::format::number;

@@ -3,10 +3,10 @@
 //! We store no logs. Kubernetes keeps those of a pod's current container and of the one before, with a time on each
 //! line. The history has the pod and the time of a run, and that is enough to find its lines.
 
-use cabloy_crds::agent_status::RunStatus;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::history::Row;
-use cabloy_crds::texts::Texts;
+use cabloy_diagnosis::texts::Texts;
+use cabloy_model::enums::Framework;
+use cabloy_model::reports::agent_status::RunStatus;
+use cabloy_model::reports::history::Row;
 use cabloy_plan::app_container;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
@@ -209,7 +209,7 @@ fn shifted(time: Timestamp, by: SignedDuration) -> Timestamp {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::history::Verdict;
+    use cabloy_model::finished_run::Verdict;
     use serde_json::{Value, json};
 
     use super::Instance::{Current, Lost, Previous};
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn silence_needs_a_complete_log_and_only_cabloy_4_gets_its_hint() {
-        let texts = &cabloy_crds::texts::EN;
+        let texts = &cabloy_diagnosis::texts::EN;
         for (coverage, framework, expected) in [
             (Coverage::Complete, Framework::Vona, vec![texts.empty_log]),
             (

@@ -1,24 +1,26 @@
 //! State of one schedule, for the terminal, the dashboard and JSON. This module does no I/O.
 
-use cabloy_crds::failed_ticks::FailedTicks;
-use cabloy_crds::message::Message;
-use cabloy_crds::{
-    agent_config::Schedule as Plan,
-    agent_status::{
-        BackfillCounts, FinishedRun, MAX_RESULTS, MissedTicks, RunStatus, ScheduleStatus, Verdict,
-    },
-    duration::Duration,
-    enums::Overlap,
-    one_line::one_line,
-    problem::{Advice, ProblemKind},
-    resource::{self, Target},
+use cabloy_crds::resource::{self, target::Target};
+use cabloy_diagnosis::{
     schedule_state::{Evidence, Health, ScheduleHealth, evaluate},
     schedule_view::Evaluated,
-    suspension::Suspension,
     texts::{Texts, fill},
 };
-use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::{
+    enums::Overlap,
+    failed_ticks::FailedTicks,
+    files::agent_config::Schedule as Plan,
+    finished_run::{FinishedRun, Verdict},
+    message::Message,
+    problem::{Advice, ProblemKind},
+    reports::agent_status::{
+        BackfillCounts, MAX_RESULTS, MissedTicks, NativeTimetable, RunStatus, ScheduleStatus,
+    },
+    suspension::Suspension,
+    syntax::{duration::Duration, one_line::one_line},
+    task_id::is_native,
+};
 use jiff::{Timestamp, tz::TimeZone};
 use serde::Serialize;
 
@@ -79,7 +81,7 @@ pub struct Schedule {
     pub failed_ticks: FailedTicks,
     pub done: u64,
     pub failed: u64,
-    #[serde(skip_serializing_if = "cabloy_crds::is_default")]
+    #[serde(skip_serializing_if = "cabloy_model::syntax::is_default")]
     pub cancelled: u64,
     pub skipped: u64,
     pub missed: u64,
@@ -130,7 +132,7 @@ pub struct Sources<'a> {
     /// Settings with defaults. `None` if the operator refuses the resource.
     pub plan: Option<&'a Plan>,
     pub report: Option<&'a ScheduleStatus>,
-    pub stored: Option<&'a resource::ScheduleStatus>,
+    pub stored: Option<&'a resource::status::ScheduleStatus>,
     pub has_pod: bool,
     pub has_leader: bool,
 }
@@ -149,7 +151,7 @@ impl Schedule {
     /// Describes the schedule `spec`, or its shard called `name`.
     pub fn new(
         name: &str,
-        spec: &resource::Schedule,
+        spec: &resource::schedule::Schedule,
         sources: &Sources<'_>,
         now: Timestamp,
     ) -> Self {
@@ -228,7 +230,7 @@ impl Schedule {
             has_pod,
             has_leader,
             report,
-            stored: stored.and_then(resource::ScheduleStatus::stored),
+            stored: stored.and_then(resource::status::ScheduleStatus::stored),
         };
         let evaluation = evaluate(evidence, now);
         let mut status = report
@@ -431,7 +433,7 @@ pub fn next_ticks(schedule: &Plan, time: Timestamp, count: usize) -> Vec<Timesta
 }
 
 /// Converts the operator's summary of a schedule. It contains only the last result.
-fn from_stored(stored: &resource::ScheduleStatus) -> ScheduleStatus {
+fn from_stored(stored: &resource::status::ScheduleStatus) -> ScheduleStatus {
     ScheduleStatus {
         results: stored.result().into_iter().collect(),
         failed: stored.failed.map_or(0, i64::unsigned_abs),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use jiff::Timestamp;
 
 /// Last attempt of a startup task, as one agent sees it.

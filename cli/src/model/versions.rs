@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::remedy::Place;
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::remedy::Place;
 use cabloy_plan::{WorkloadRef, agent_update_advice};
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;

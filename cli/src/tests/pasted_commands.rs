@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::remedy::{JobName, LogLines, Place, Remedy};
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::{JobName, LogLines, Place, Remedy};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::queue_report::QueueCounts;
 use clap::{CommandFactory as _, Parser};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! What a page offers to do. A user who may act gets a button, and any other one the command. No I/O.
 
 use askama::Template;
-use cabloy_crds::invocation::Invocation;
+use cabloy_model::syntax::invocation::Invocation;
 
 use super::layout::Page;
 use super::widgets::query;

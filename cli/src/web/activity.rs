@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use askama::Template;
-use cabloy_crds::activity::{self, Activity, NamedRow, Query, SLOTS};
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::reports::activity::{self, Activity, NamedRow, Query, SLOTS};
+use cabloy_model::task_id::TaskId;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 

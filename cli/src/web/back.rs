@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_model::job_request::JobSelector;
 
 use super::job::{failed_link, jobs_link};
 use super::widgets::path_of;

@@ -1,10 +1,10 @@
 //! Page with the failed jobs of a queue. This module does no I/O.
 
 use askama::Template;
-use cabloy_crds::job_causes::Cause;
-use cabloy_crds::job_request::{JobAction, JobSelector};
-use cabloy_crds::queue_report::{FailedJob, FailedJobs};
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::job_request::{JobAction, JobSelector};
+use cabloy_model::reports::job_causes::Cause;
+use cabloy_model::reports::queue_report::{FailedJob, FailedJobs};
 use jiff::Timestamp;
 
 use super::action::Actions;

@@ -1,8 +1,9 @@
 //! History on the page of a schedule: a plot of durations, and a table. This module does no I/O.
 
-use cabloy_crds::history::{History, Row, Verdict};
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::history::{History, Row};
+use cabloy_model::syntax::one_line::one_line;
 use jiff::tz::TimeZone;
 
 use super::language::Words;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::job_report::{Job, JobState};
-use cabloy_crds::job_request::{JobAction, JobSelector};
-use cabloy_crds::queue_report::JobData;
+use cabloy_model::enums::Framework;
+use cabloy_model::job_request::{JobAction, JobSelector};
+use cabloy_model::reports::job_report::{Job, JobState};
+use cabloy_model::reports::queue_report::JobData;
+use cabloy_model::syntax::job_pattern::PatternError;
 use jiff::tz::TimeZone;
 
 use super::action::{Action, Actions};

@@ -3,10 +3,10 @@
 use axum::extract::Path;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::QueueReport;
+use cabloy_model::enums::Framework;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::queue_report::QueueReport;
+use cabloy_model::syntax::job_pattern::PatternError;
 use jiff::Timestamp;
 
 use super::cache::Snapshot;

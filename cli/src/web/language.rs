@@ -2,9 +2,9 @@
 
 use std::fmt::Display;
 
-use cabloy_crds::agent_status::MAX_RESULTS;
-use cabloy_crds::enums::Overlap;
-use cabloy_crds::texts::{self, Texts, fill};
+use cabloy_diagnosis::texts::{self, Texts, fill};
+use cabloy_model::enums::Overlap;
+use cabloy_model::reports::agent_status::MAX_RESULTS;
 use jiff::Timestamp;
 
 use crate::format::cron::in_words;
@@ -138,7 +138,7 @@ impl Words {
 
     /// Returns the English message of a problem, after a line of advice in another language.
     pub fn advised(&self, reason: &str, message: &str) -> String {
-        let advice = cabloy_crds::problem::ProblemKind::named(reason).map_or("", self.advice);
+        let advice = cabloy_model::problem::ProblemKind::named(reason).map_or("", self.advice);
         format!("{advice}\n{message}").trim().to_owned()
     }
 
@@ -150,7 +150,7 @@ impl Words {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::problem::ProblemKind;
+    use cabloy_model::problem::ProblemKind;
 
     use super::*;
 

@@ -6,16 +6,16 @@ mod summary;
 use std::collections::BTreeSet;
 
 use askama::Template;
-use cabloy_crds::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
-use cabloy_crds::diagnosis::shown;
-use cabloy_crds::history::History;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::remedy::Place;
-use cabloy_crds::resource::StartupStatus;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::fill;
+use cabloy_crds::resource::status::StartupStatus;
+use cabloy_diagnosis::finding::shown;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Place;
+use cabloy_model::reports::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
+use cabloy_model::reports::history::History;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -536,7 +536,7 @@ pub mod tests {
             .schedules
             .remove(1);
         let mut cancelled = schedule.results[0].clone();
-        cancelled.verdict = cabloy_crds::history::Verdict::Cancelled;
+        cancelled.verdict = cabloy_model::finished_run::Verdict::Cancelled;
         cancelled.at += jiff::SignedDuration::from_secs(20);
         let now = cancelled.at + jiff::SignedDuration::from_secs(2);
         schedule.results.insert(0, cancelled);

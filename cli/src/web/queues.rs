@@ -1,11 +1,11 @@
 //! Pages with the queues of an app, and with one of them. This module does no I/O.
 
 use askama::Template;
-use cabloy_crds::framework_keys::{DEFAULT_TENANT, NO_TENANT};
-use cabloy_crds::job_report::{Job, Jobs};
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport};
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::framework_keys::{DEFAULT_TENANT, NO_TENANT};
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::job_report::{Job, Jobs};
+use cabloy_model::reports::queue_report::{QueueCounts, QueueReport};
 use jiff::Timestamp;
 
 use super::job::{class_of, failed_link, jobs_link};

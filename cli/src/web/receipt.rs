@@ -1,8 +1,8 @@
 //! What a page says after a button has stored a request. This module does no I/O.
 
-use cabloy_crds::job_request::{JobAction, JobReceipt};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::job_request::{JobAction, JobReceipt};
+use cabloy_model::problem::ProblemKind;
 
 use super::language::Words;
 use crate::format::number;
@@ -49,7 +49,7 @@ impl Receipt {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::diagnosis::Finding;
+    use cabloy_diagnosis::finding::Finding;
     use serde_json::json;
 
     use super::*;

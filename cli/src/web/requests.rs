@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Response;
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_request::{JobAction, JobRequest, JobSelector};
-use cabloy_crds::request::{Request, new_id};
-use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::job_request::{JobAction, JobRequest, JobSelector};
+use cabloy_model::request::{Request, new_id};
+use cabloy_model::syntax::job_pattern::JobPattern;
 use jiff::Timestamp;
 
 use self::scope::Scope;

@@ -19,8 +19,9 @@ use axum::http::{StatusCode, header};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cabloy_crds::history::{History, Verdict};
-use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::history::History;
 use jiff::Timestamp;
 use std::sync::Arc;
 

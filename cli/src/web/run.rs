@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use askama::Template;
-use cabloy_crds::history::Row;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::reports::history::Row;
+use cabloy_model::syntax::invocation::Invocation;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 

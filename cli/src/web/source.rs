@@ -6,14 +6,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cabloy_agent::native::queues::job_data;
-use cabloy_crds::activity::{Activity, Query};
-use cabloy_crds::history::{History, Row};
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::job_report::Jobs;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{Cursor, FailedJobs, JobData, QueueReport};
-use cabloy_crds::request::{Backfill, Request};
-use cabloy_crds::{CabloyCluster, task_id::TaskId};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::{
+    job_request::JobSelector,
+    reports::{
+        activity::{Activity, Query},
+        history::{History, Row},
+        job_report::Jobs,
+        queue_report::{Cursor, FailedJobs, JobData, QueueReport},
+    },
+    request::{Backfill, Request},
+    syntax::invocation::Invocation,
+    task_id::TaskId,
+};
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot, watch};
 

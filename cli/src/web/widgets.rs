@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::finished_run::Verdict;
-use cabloy_crds::page::Page;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::page::Page;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -31,7 +31,7 @@ pub struct Choice {
 
 /// Returns the person in the id of a request.
 pub fn started_by(id: Option<&String>) -> Option<String> {
-    id.map(|id| cabloy_crds::request::person_of(id).to_owned())
+    id.map(|id| cabloy_model::request::person_of(id).to_owned())
 }
 
 /// Formats times that stand below each other. They show seconds if one of them has some.

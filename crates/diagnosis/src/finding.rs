@@ -12,18 +12,20 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message;
-use crate::model::message::Message;
-use crate::model::problem::{Advice, ConditionType, Layer, ProblemKind, Severity, Trait};
-use crate::model::remedy::{Place, Remedy};
-use crate::model::task_id::TaskId;
-use crate::reports::agent_status::{AgentStatus, ElectionStatus, Problem};
 use crate::texts::{Texts, fill};
+use cabloy_model::condition::ConditionType;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::{Advice, Layer, ProblemKind, Severity, Trait};
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{AgentStatus, ElectionStatus};
+use cabloy_model::task_id::TaskId;
 
 /// Problem or hint of an app.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
     /// Kind of the problem, such as `AppUnhealthy`.

@@ -3,26 +3,25 @@
 //! A schedule that stops ticking reports no failure, so the absence of errors does not show that it works. A schedule
 //! is ok only if its last run succeeded, and no later tick is missed or overdue.
 
-mod overdue;
-mod slow_runs;
+pub mod overdue;
+pub mod slow_runs;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use jiff::Timestamp;
 
-pub use self::overdue::{STORED_AGE, TOLERANCE, is_ahead};
 use self::overdue::{overdue, timing_problem};
-pub use self::slow_runs::describe_slow_startup;
 use self::slow_runs::slow_run;
-use crate::message;
-use crate::model::failed_ticks::FailedTicks;
-use crate::model::lost_pod::LostPod;
-use crate::model::message::Message;
-use crate::model::problem::ProblemKind;
-use crate::model::remedy::Remedy;
-use crate::model::task_id::is_native;
-use crate::reports::agent_status::{FinishedRun, MAX_RESULTS, ScheduleStatus, Verdict};
+use cabloy_model::failed_ticks::FailedTicks;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::lost_pod::LostPod;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::{MAX_RESULTS, ScheduleStatus};
+use cabloy_model::task_id::is_native;
 
 /// Purpose of the remedy for a failed run.
 const RUN_AGAIN: &str = "run it again";

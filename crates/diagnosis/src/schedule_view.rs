@@ -1,7 +1,7 @@
 //! A schedule with its shards, as people see it. It counts once, and has the state of its worst shard.
 
-use crate::model::task_id::TaskId;
 use crate::schedule_state::Health;
+use cabloy_model::task_id::TaskId;
 
 /// Shard, or schedule without shards, whose state has been evaluated.
 pub trait Evaluated {

@@ -6,12 +6,12 @@ mod chinese;
 
 use std::fmt::Display;
 
-use crate::model::finished_run::Verdict;
-use crate::model::problem::ProblemKind;
-use crate::reports::agent_status::StartupState;
-use crate::reports::job_report::JobState;
-use crate::reports::queue_report::JobFailure;
 use crate::schedule_state::Health;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::reports::job_report::JobState;
+use cabloy_model::reports::queue_report::JobFailure;
 
 macro_rules! texts {
     (@type) => { &'static str };

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Schedule, Target};
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::files::agent_config::target::Target;
 use jiff::Timestamp;
 
 use crate::record_id::RecordId;

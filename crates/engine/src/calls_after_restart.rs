@@ -5,15 +5,15 @@
 //! ([`crate::result_write`]). If this is not possible, the next attempt waits for the deadline.
 //!
 //! An app that does not remember runs would start the run a second time. So the agent queries only apps that do
-//! ([`Target::is_idempotent`](cabloy_crds::agent_config::Target::is_idempotent)), and marks the request as a query. The
+//! ([`Target::is_idempotent`](cabloy_model::files::agent_config::target::Target::is_idempotent)), and marks the request as a query. The
 //! app may have restarted and forgotten the run. It must not start the run again then, because another agent may
 //! already have started the next attempt.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::enums::StartupRun;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 

@@ -45,9 +45,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus};
-use cabloy_crds::history::Row;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::reports::agent_status::{AwaitedPod, RemovedRun, ScheduleStatus};
+use cabloy_model::reports::history::Row;
 use cabloy_redlock::record::{Record, Records};
 use jiff::Timestamp;
 use rustc_hash::FxHashMap;

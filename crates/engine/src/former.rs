@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::FinishedRun;
-use cabloy_crds::{digest, former};
+use cabloy_model::{
+    files::agent_config::Schedule, finished_run::FinishedRun, former, syntax::digest,
+};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::de::{DeserializeOwned, IntoDeserializer as _};

@@ -11,12 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::{AwaitedPod, StartupStatus};
-use cabloy_crds::enums::{Gate, StartupRun};
-use cabloy_crds::finished_run::FinishedRun;
-use cabloy_crds::history::Row;
+use cabloy_model::enums::{Gate, StartupRun};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::reports::agent_status::{AwaitedPod, StartupStatus};
+use cabloy_model::reports::history::Row;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 

@@ -2,8 +2,8 @@
 //! older runs, with their pod, duration and output. The agent stores these rows beside the ledger, and no decision
 //! depends on them.
 
-use cabloy_crds::finished_run::FinishedRun;
-use cabloy_crds::history::Row;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::reports::history::Row;
 use jiff::Timestamp;
 
 use crate::runs::{DEADLINE_EXCEEDED, Run, elapsed, truncate_to_ms};

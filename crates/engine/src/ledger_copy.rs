@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::record::{Data, NEXT, Record, Records, RunResult, TermCopy};
 use jiff::Timestamp;
 

@@ -3,7 +3,7 @@
 
 use std::fmt::{self, Write as _};
 
-use cabloy_crds::agent_status::FinishedRun;
+use cabloy_model::finished_run::FinishedRun;
 use jiff::Timestamp;
 
 use crate::time::truncate_to_ms;

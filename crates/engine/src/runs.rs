@@ -20,11 +20,11 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
-use cabloy_crds::agent_status::{AwaitedPod, Verdict};
-use cabloy_crds::finished_run::FinishedRun;
-use cabloy_crds::is_default;
-use cabloy_crds::lost_pod::LostPod;
-use cabloy_crds::message::Message;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::lost_pod::LostPod;
+use cabloy_model::message::Message;
+use cabloy_model::reports::agent_status::AwaitedPod;
+use cabloy_model::syntax::is_default;
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -33,12 +33,12 @@ mod timetable;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::{FinishedRun, Verdict};
-use cabloy_crds::digest;
-use cabloy_crds::enums::Overlap;
-use cabloy_crds::history::Row;
-use cabloy_crds::message::Message;
+use cabloy_model::enums::Overlap;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message::Message;
+use cabloy_model::reports::history::Row;
+use cabloy_model::syntax::digest;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 use litemap::LiteMap;
@@ -460,7 +460,7 @@ impl ActiveSchedule {
             .run
             .attempt()
             .is_some_and(|attempt| crate::any_pod::ticket(&attempt.nonce).is_some());
-        let may_have_ended = cabloy_crds::termination::may_cause(&summary.reason);
+        let may_have_ended = cabloy_model::reports::termination::may_cause(&summary.reason);
         let origin = if self.schedule.is_spread() || ran_on_delegate || may_have_ended {
             open.run.origin()
         } else {

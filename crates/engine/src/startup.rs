@@ -16,8 +16,8 @@ mod order;
 mod other_revisions;
 mod status;
 
-use cabloy_crds::agent_config::{AgentFile, Revision, Startup};
-use cabloy_crds::enums::{OnTimeout, StartupRun};
+use cabloy_model::enums::{OnTimeout, StartupRun};
+use cabloy_model::files::agent_config::{AgentFile, Revision, Startup};
 
 pub use self::blocks::Blocks;
 pub use self::capabilities::Capabilities;
@@ -98,7 +98,7 @@ fn policy(startup: &Startup) -> Policy {
         timeout: startup.timeout(),
         retry: startup.retry.clone(),
         on_timeout: OnTimeout::Retry,
-        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
     }
 }
 

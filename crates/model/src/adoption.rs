@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::redis_client::RedisClient;
+use crate::redis_client::RedisClient;
 use crate::syntax::is_default;
 
 /// Part of `boot.json` that names the clients to compare.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Framework of the app. It decides how the app gets its Redis configuration, and which targets it has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Framework {
     /// CabloyJS 4. Each role can have a Redis server of its own.
@@ -20,7 +20,7 @@ pub enum Framework {
 /// one tick waits, later ones are dropped. `BufferAll`: all ticks wait. `CancelOther`: the open run is cancelled.
 /// `AllowAll`: both run. Default `Skip`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Overlap {
     /// The tick is dropped, and counted.
     #[default]
@@ -38,7 +38,7 @@ pub enum Overlap {
 /// Missed ticks that run later. `None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in
 /// order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum CatchUpPolicy {
     /// None of them.
     None,
@@ -52,7 +52,7 @@ pub enum CatchUpPolicy {
 /// What happens to a run that passes its deadline without a result. `Fail`: it ends as Unknown and is not retried.
 /// `Retry`: it is retried as often as `retry` allows, even if the first attempt still runs in the app. Default `Fail`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum OnTimeout {
     /// The run ends as `Unknown`, and is not retried.
     #[default]
@@ -64,7 +64,7 @@ pub enum OnTimeout {
 /// What happens to a run whose pod or app has provably ended. `Fail`: only `retry` and `onTimeout` repeat it. `Retry`:
 /// it is repeated up to three times, without using up `retry`. Default `Fail`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum OnInterrupt {
     /// Only `retry` and `onTimeout` repeat the run.
     #[default]
@@ -76,7 +76,7 @@ pub enum OnInterrupt {
 /// Which pod runs a schedule. `Leader`: the pod that leads. `AnyPod`: the ready pod with the fewest open runs. Default
 /// `Leader`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum RunOn {
     /// The pod that leads.
     #[default]
@@ -88,7 +88,7 @@ pub enum RunOn {
 /// How often the task runs. `OncePerRevision`: in one pod, once for each build. `OncePerPod`: in each pod, whenever
 /// the pod starts. Default `OncePerRevision`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum StartupRun {
     /// Once for each revision of the app, in one of its pods.
     #[default]
@@ -100,7 +100,7 @@ pub enum StartupRun {
 /// Which pods wait for the task. `Ready`: new pods become ready, and run schedules, after the task is
 /// done. `None`: no pod waits. Default `Ready`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Gate {
     /// Pods of the revision become ready, and run schedules, after the task is done.
     #[default]
@@ -111,7 +111,7 @@ pub enum Gate {
 
 /// Group of tenants.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum TenantSet {
     /// The default tenant.
     #[default]
@@ -124,7 +124,7 @@ pub enum TenantSet {
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr,
 )]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "UPPERCASE")]
 #[strum(serialize_all = "UPPERCASE")]
 pub enum Method {
@@ -152,7 +152,7 @@ impl Method {
 /// How the delay between attempts grows. `fixed`: it stays the same. `exponential`: it doubles each time. Default
 /// `fixed`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum BackoffKind {
     /// The delay stays the same.
@@ -165,7 +165,7 @@ pub enum BackoffKind {
 /// Language of the messages. `en`: English. `zh`: Simplified Chinese. Reasons and text of the app are not translated.
 /// Default `en`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Language {
     /// English.
@@ -178,7 +178,7 @@ pub enum Language {
 /// Service that receives messages. `DingTalk`, `Feishu`, `WeCom` and `Slack`: a robot of a chat group. `Webhook`: any
 /// server, which gets JSON. `Heartbeat`: a service that alerts when its GET of each minute stays away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum ReceiverType {
     /// Custom robot of DingTalk.
     DingTalk,

@@ -36,7 +36,7 @@ pub struct FinishedRun {
     pub at: Timestamp,
     /// Pod of the last attempt, if the schedule has `runOn: AnyPod`, or if the end of that pod may be the cause.
     pub pod: Option<String>,
-    /// Whether `message` begins with a [termination](crate::termination) of the app. Only reports have this field.
+    /// Whether `message` begins with a [termination](crate::reports::termination) of the app. Only reports have this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub terminated: bool,
 }
@@ -135,7 +135,7 @@ impl Verdict {
 /// Result of a run. `Done`: it succeeded. `Failed`: all attempts failed. `Unknown`: there is no result, for
 /// example because its deadline passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum ReportedVerdict {
     /// The run succeeded.
     Done,

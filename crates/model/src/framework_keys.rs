@@ -3,9 +3,9 @@
 //! The operator writes these names into the agent's files, and the agent finds queues and locks by them. Each framework
 //! has one table. The functions below the tables give the names that both frameworks share.
 
-use crate::model::enums::Framework;
-use crate::model::names::{CACHE_ROLE, DEFAULT_CONNECTION, REDLOCK_ROLE, WORKER_ROLE};
-use crate::model::role_contents::SUMMER_ROLE;
+use crate::enums::Framework;
+use crate::names::{CACHE_ROLE, DEFAULT_CONNECTION, REDLOCK_ROLE, WORKER_ROLE};
+use crate::role_contents::SUMMER_ROLE;
 
 /// Names in which the frameworks differ.
 #[derive(Debug)]

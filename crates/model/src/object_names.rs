@@ -1,6 +1,6 @@
 //! Names of the objects, labels and annotations that the operator writes or reads.
 
-use crate::model::names::GROUP;
+use crate::names::GROUP;
 
 /// Field manager of the operator's server-side applies.
 pub const FIELD_MANAGER: &str = "cabloy-operator";

@@ -1,7 +1,7 @@
 //! Pages of the dashboard that show more about a problem. Its first page and the agents' messages
 //! link to the same ones.
 
-use crate::model::problem::{Advice, Layer, ProblemKind, Source};
+use crate::problem::{Advice, Layer, ProblemKind, Source};
 
 /// Page about a part of an app.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::model::condition::{ConditionStatus, ConditionType};
+use crate::condition::ConditionType;
 
 /// Effect of a problem on the resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

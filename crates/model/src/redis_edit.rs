@@ -6,15 +6,15 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::model::names::{FORMER_SECRETS_DIR, SECRETS_DIR};
-use crate::model::object_names::SECRETS_VOLUME;
-use crate::model::redis_client::RedisClient;
+use crate::names::{FORMER_SECRETS_DIR, SECRETS_DIR};
+use crate::object_names::SECRETS_VOLUME;
+use crate::redis_client::RedisClient;
 use crate::syntax::{digest::hex, is_default};
 
 /// Step of an edit of Redis. `Test`: agents try the new connections. `Switch`: the step Rollout. `Move`: data moves.
 /// `Verify`: an agent searches the old server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum EditStep {
     /// Agents try the new connections.
     Test,

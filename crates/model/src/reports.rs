@@ -1,7 +1,7 @@
 //! Answers of the agents.
 
 pub mod activity;
-mod agent_problem;
+pub mod agent_problem;
 pub mod agent_status;
 pub mod history;
 pub mod job_causes;

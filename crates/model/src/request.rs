@@ -466,7 +466,7 @@ pub struct Receipt {
 /// State of a request. `Open`: agents have it. `Finished`: its runs have ended, with any result. `Abandoned`: it may
 /// not have run, and never will.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum RequestState {
     /// Agents have the request.
     #[default]

@@ -1,13 +1,8 @@
 //! Retries of failed runs: the defaults, and the delay before each attempt.
 //!
-//! `engine/src/runs/retry.rs` decides whether a run is retried.
+//! `crates/engine/src/runs/retry.rs` decides whether a run is retried.
 
-#[cfg(feature = "crd")]
-use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
-
-#[cfg(feature = "crd")]
-use crate::syntax::duration::{Duration, between};
 
 /// Maximum delay for a `Retry-After`, in milliseconds.
 const MAX_RETRY_AFTER_MS: u64 = 24 * 3_600_000;
@@ -17,26 +12,6 @@ const MAX_RETRY_AFTER_MS: u64 = 24 * 3_600_000;
 #[must_use]
 pub fn granted_delay_ms(requested_ms: u64) -> Option<u64> {
     (requested_ms <= 365 * MAX_RETRY_AFTER_MS).then_some(requested_ms.min(MAX_RETRY_AFTER_MS))
-}
-
-/// Retries after a failure.
-#[cfg(feature = "crd")]
-#[serde_with::skip_serializing_none]
-#[derive(KubeSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RetrySpec {
-    /// Maximum number of retries after the first attempt. Default 0 for schedules, 5 for startup tasks.
-    #[schemars(range(min = 0, max = 100))]
-    pub limit: Option<i32>,
-    /// Delay before the first retry. Default 1s.
-    #[x_kube(validation = between("0s", "24h"))]
-    pub initial_delay: Option<Duration>,
-    /// Factor by which the delay grows after each retry. Default 2.
-    #[schemars(range(min = 1.0, max = 10.0))]
-    pub factor: Option<f64>,
-    /// Maximum delay between retries. Default 1m.
-    #[x_kube(validation = between("0s", "24h"))]
-    pub max_delay: Option<Duration>,
 }
 
 /// Retry policy with exponential backoff.

@@ -3,8 +3,8 @@
 //! The name of a role does not say whether its keys may be lost: Vona keeps its sign-ins in role `cache`. So the
 //! switchover, `cabloy plan`, the tests of a server, the advice and the manual all look it up here.
 
-use crate::model::enums::Framework;
-use crate::model::names::{
+use crate::enums::Framework;
+use crate::names::{
     BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE, WORKER_ROLE,
 };
 
@@ -177,7 +177,7 @@ impl RoleContents {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::framework_keys::usual_prefix;
+    use crate::framework_keys::usual_prefix;
 
     #[test]
     fn the_manual_says_of_each_role_what_the_table_says() {

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::model::redis_client::RedisClient;
+use crate::redis_client::RedisClient;
 use crate::syntax::is_default;
 
 /// Move of a role's data from the server before an edit to the server after it.

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::model::native_requests::ALL_NATIVE;
-use crate::model::object_names::SUSPENDED_BY;
-use crate::model::request::ALL;
-use crate::model::task_id::{TaskId, is_native};
+use crate::native_requests::ALL_NATIVE;
+use crate::object_names::SUSPENDED_BY;
+use crate::request::ALL;
+use crate::task_id::{TaskId, is_native};
 
 /// Maximum length of a reason, in characters.
 pub const MAX_REASON: usize = 200;

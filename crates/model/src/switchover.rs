@@ -10,11 +10,11 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::model::enums::Framework;
-use crate::model::names::REDLOCK_ROLE;
-use crate::model::problem::ProblemKind;
-use crate::model::redis_client::RedisClient;
-use crate::model::role_contents::RoleContents;
+use crate::enums::Framework;
+use crate::names::REDLOCK_ROLE;
+use crate::problem::ProblemKind;
+use crate::redis_client::RedisClient;
+use crate::role_contents::RoleContents;
 use crate::syntax::{digest::hex, is_default};
 
 /// Time without contact after which a server counts as dead.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
+use cabloy_model::{
     adoption::{Adoption, ClientState, ClientStates, EarlierSettings},
-    agent_config::RedisClient,
     names::DEFAULT_CONNECTION,
+    redis_client::RedisClient,
 };
 
 use crate::observed::{ObservedState, PollResult};

@@ -1,10 +1,10 @@
 //! Reads from a boot `ConfigMap` which Redis servers its pods use.
 
-use cabloy_crds::{
-    agent_config::{BootFile, RedisClient, RoleFile},
+use cabloy_model::{
     enums::Framework,
-    format,
+    files::{agent_config::BootFile, format},
     names::{BOOT_FILE, DEFAULT_CONNECTION},
+    redis_client::{RedisClient, RoleFile},
     redis_edit::{RoleConnection, named_paths},
     switchover::NamedClients,
 };

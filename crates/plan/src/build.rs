@@ -32,13 +32,13 @@ mod workload_revisions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::object_names::RELOADER_IGNORE;
-use cabloy_crds::{
-    agent_config::{AgentFile, Schedule, to_text},
-    digest::hex,
+use cabloy_crds::resource::DeletionPolicy;
+use cabloy_model::{
+    files::agent_config::{AgentFile, Schedule, to_text},
     names::{AGENT_FILE, DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES, LEADER_FILE},
-    resource::DeletionPolicy,
+    object_names::RELOADER_IGNORE,
     switchover::Stage,
+    syntax::digest::hex,
 };
 use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::{ObjectMeta, ResourceExt};
@@ -58,7 +58,7 @@ pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};
 pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
 
-use cabloy_crds::object_names::{
+use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, signing_secret,
 };
 

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use cabloy_crds::object_names::CONFIG_VOLUME;
+use cabloy_model::object_names::CONFIG_VOLUME;
 
 use crate::json::items_of;
 use crate::workload::{LiveWorkload, has_name};

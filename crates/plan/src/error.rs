@@ -1,6 +1,6 @@
 //! Reasons why a resource is not accepted.
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 
 /// Maximum number of names in a message.
 const MAX_NAMES: usize = 10;

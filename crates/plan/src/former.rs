@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use crate::json::items_of;
-use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, Startup},
-    former::{is_format_1, task_text},
+use cabloy_crds::{former::task_text, resource::schedule::StartupTask};
+use cabloy_model::{
+    files::agent_config::Startup,
+    former::is_format_1,
     names::BOOT_FILE,
     object_names::CLAIMED_BY,
+    redis_client::{ClientEndpoint, Endpoint},
     redis_edit::RoleConnection,
-    resource::StartupTask,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;

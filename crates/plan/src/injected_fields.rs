@@ -3,7 +3,7 @@
 //! The boot `ConfigMap` stores the fields exactly as they were applied. So any version of the operator can remove them,
 //! and removes nothing else. If that `ConfigMap` is lost, the names of the fields identify them.
 
-use cabloy_crds::{
+use cabloy_model::{
     names::{AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, REPLACED_NODE_OPTIONS, STARTED_PATH, WAIT_DIR},
     object_names::{
         APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,

@@ -3,11 +3,12 @@
 //! A switchover concerns clients, not roles: role `redlock` has one for each master, and the only connection of a Vona
 //! app serves both its queues, which never borrow a server, and its sign-ins, which must.
 
-use cabloy_crds::{
-    agent_config::{BootFile, RedisClient},
+use cabloy_model::{
     enums::Framework,
+    files::agent_config::BootFile,
     framework_keys::usual_prefix,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
+    redis_client::RedisClient,
     redis_edit::RoleConnection,
     role_contents::VONA_ROLES,
     switchover::{Location, NamedClient, NamedClients},

@@ -5,16 +5,15 @@ use std::{
     sync::Arc,
 };
 
-use cabloy_crds::adoption::ClientsReport;
-use cabloy_crds::agent_token::AgentToken;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::RoleConnection;
-use cabloy_crds::resource::WorkloadKind;
-use cabloy_crds::termination::Termination;
-use cabloy_crds::{
-    agent_config::{AgentFile, Incident},
-    agent_status::AgentStatus,
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::{
+    adoption::ClientsReport,
+    agent_token::AgentToken,
+    files::agent_config::{AgentFile, incidents::Incident},
+    message::Message,
+    problem::ProblemKind,
+    redis_edit::RoleConnection,
+    reports::{agent_status::AgentStatus, termination::Termination},
 };
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;

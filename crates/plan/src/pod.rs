@@ -5,9 +5,9 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
-use cabloy_crds::message::Message;
-use cabloy_crds::{
+use cabloy_model::{
     lost_pod::LostPod,
+    message::Message,
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::{
         BOOT_CONFIG_MAP, CLUSTER_LABEL, CONFIG_SYNCED, RESTARTED_AT, SECRETS_CHANGED_AT,

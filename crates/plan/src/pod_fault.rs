@@ -5,12 +5,12 @@
 
 mod events;
 
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::message::{Message, Suggestion};
-use cabloy_crds::names::AGENT_CONTAINER;
-use cabloy_crds::object_names::{BOOT_VOLUME, CONFIG_VOLUME};
-use cabloy_crds::remedy::{LogLines, Place, Remedy};
+use cabloy_model::message::{Message, Suggestion};
+use cabloy_model::names::AGENT_CONTAINER;
+use cabloy_model::object_names::{BOOT_VOLUME, CONFIG_VOLUME};
+use cabloy_model::remedy::{LogLines, Place, Remedy};
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, Pod, PodCondition, Volume,

@@ -1,6 +1,6 @@
 //! Reads the fields of a pod that need a search.
 
-use cabloy_crds::object_names::{BOOT_VOLUME, ROLLOUT_HASH};
+use cabloy_model::object_names::{BOOT_VOLUME, ROLLOUT_HASH};
 use jiff::SignedDuration;
 use k8s_openapi::api::core::v1::{Container, Pod, PodStatus};
 use kube_core::ResourceExt as _;

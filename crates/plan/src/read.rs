@@ -4,8 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::resource::{DeletionPolicy, Workload};
-use cabloy_crds::{CabloyCluster, CabloyClusterSpec, CabloyClusterStatus};
+use cabloy_crds::resource::{
+    CabloyCluster, CabloyClusterSpec, DeletionPolicy, status::CabloyClusterStatus,
+    workload::Workload,
+};
 use kube_core::{NamespaceResourceScope, ObjectMeta, Resource};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};

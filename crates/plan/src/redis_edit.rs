@@ -11,13 +11,14 @@ mod results;
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    CabloyClusterSpec,
-    agent_config::{AgentFile, RedisClient},
-    digest::hex,
+use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::{
+    files::agent_config::AgentFile,
     names::REDLOCK_ROLE,
+    redis_client::RedisClient,
     redis_edit::{Blocks, EditStep, EditTest, RedisState, RoleConnection, TestFailure, Unverified},
     role_move::RoleMove,
+    syntax::digest::hex,
 };
 use jiff::SignedDuration;
 use serde_json::json;

@@ -8,16 +8,16 @@
 
 mod servers;
 
-use cabloy_crds::{
+use cabloy_crds::resource::DeletionPolicy;
+use cabloy_model::{
     adoption::{Adoption, EarlierSettings},
-    agent_config::{BootFile, to_text},
-    digest::hex,
+    files::agent_config::{BootFile, to_text},
     names::{BOOT_DIR, BOOT_FILE, COMMANDS_FILE, HOLD_FILE},
     object_names::{
         APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, FORMER_SECRETS_VOLUME, INJECT,
         INJECTED_FIELDS, SECRETS_VOLUME, boot_prefix,
     },
-    resource::DeletionPolicy,
+    syntax::digest::hex,
 };
 use k8s_openapi::{api::core::v1::ConfigMap, apimachinery::pkg::apis::meta::v1::OwnerReference};
 use kube_core::ObjectMeta;

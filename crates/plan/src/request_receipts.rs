@@ -5,12 +5,11 @@
 //! A request is bound to its shards, and a rerun to its revision, when it is accepted. Agents get it only while it is
 //! open. It is abandoned as soon as nobody can know whether it ran.
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::agent_status::{ScheduleStatus, StartupState};
-use cabloy_crds::digest::hex;
-use cabloy_crds::request::{MAX_AGE, Receipt, Request, RequestState};
-use cabloy_crds::task_id::is_native;
-use cabloy_crds::task_id::{TaskId, TaskRevision};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::reports::agent_status::{ScheduleStatus, StartupState};
+use cabloy_model::request::{MAX_AGE, Receipt, Request, RequestState};
+use cabloy_model::syntax::digest::hex;
+use cabloy_model::task_id::{TaskId, TaskRevision, is_native};
 
 use crate::observed::{ObservedState, PollResult};
 use crate::validate::{CheckedRequests, ClusterRef};

@@ -3,7 +3,7 @@
 //! The operator adds revisions too, and `kubectl rollout undo` goes back by only one. So the user's previous release is
 //! the newest revision that differs in more than the injected fields.
 
-use cabloy_crds::object_names::RESTARTED_AT;
+use cabloy_model::object_names::RESTARTED_AT;
 use serde_json::{Value, json};
 
 use crate::{injected_fields::InjectedFields, workload::LiveWorkload};
@@ -42,7 +42,7 @@ fn user_fields(template: &Value) -> [Value; 3] {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::{names::AGENT_CONTAINER, object_names::BOOT_CONFIG_MAP};
+    use cabloy_model::{names::AGENT_CONTAINER, object_names::BOOT_CONFIG_MAP};
 
     use super::*;
 

@@ -1,13 +1,13 @@
 //! Reads from a pod why its app has ended: its container has ended, it was `Evicted`, or its node is lost.
 //!
 //! Only Kubernetes knows that, and only as long as the pod exists. So the agents' file keeps the last ends, with which
-//! agents [explain their runs](cabloy_crds::termination).
+//! agents [explain their runs](cabloy_model::reports::termination).
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::termination::Termination;
+use cabloy_model::message::Message;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::termination::Termination;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodCondition};
 use k8s_openapi::api::events::v1::Event;

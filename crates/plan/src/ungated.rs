@@ -3,8 +3,9 @@
 //! Kubernetes starts the pods of a new Deployment before the operator can add the agent. They wait for no migration, and
 //! the rolling update keeps them until a pod with the agent is ready. Stopping them costs nothing if none has served.
 
-use cabloy_crds::agent_config::Startup;
-use cabloy_crds::resource::{Framework, Gate, WorkloadKind};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::enums::{Framework, Gate};
+use cabloy_model::files::agent_config::Startup;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::observed::{ObservedState, UngatedRevision};

@@ -29,17 +29,18 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::remedy::Place;
-use cabloy_crds::{
-    agent_config,
-    duration::Duration,
+use cabloy_crds::resource::{
+    CabloyClusterSpec, DeletionPolicy, OnRedisChange, Rollout,
+    agent::{Agent, AgentUpdate},
+    app::App,
+};
+use cabloy_model::{
+    enums::{Framework, StartupRun},
+    files::agent_config,
     names::AGENT_PORT,
     redis_edit::{Blocks, EditTest, RedisState, RoleConnection, Unverified},
-    request_path,
-    resource::{
-        Agent, AgentUpdate, App, CabloyClusterSpec, DeletionPolicy, Framework, OnRedisChange,
-        Rollout, StartupRun,
-    },
+    remedy::Place,
+    syntax::{duration::Duration, request_path},
 };
 use cabloy_redlock::Timing;
 use jiff::Timestamp;
@@ -116,7 +117,7 @@ pub struct AgentSettings {
     /// Settings of the election.
     pub election: agent_config::Election,
     /// Destination of traces.
-    pub tracing: Option<agent_config::Tracing>,
+    pub tracing: Option<agent_config::tracing::Tracing>,
 }
 
 /// State of the test of Redis settings.
@@ -185,13 +186,13 @@ pub struct ValidatedCluster {
     /// Queues that the agents count.
     pub queues: Option<agent_config::Queues>,
     /// Keys of each role, if the leader watches the Redis servers.
-    pub redis_load: Option<cabloy_crds::redis_load::RedisLoad>,
+    pub redis_load: Option<cabloy_model::reports::redis_load::RedisLoad>,
     /// Limits of the history.
-    pub history: agent_config::RunHistory,
+    pub history: agent_config::history::RunHistory,
     /// Receivers of alerts, and the settings of their messages.
-    pub notifications: Option<agent_config::Notifications>,
+    pub notifications: Option<agent_config::notifications::Notifications>,
     /// Original startup tasks, by name. A task's default revision contains a hash of its original.
-    pub tasks: BTreeMap<String, cabloy_crds::resource::StartupTask>,
+    pub tasks: BTreeMap<String, cabloy_crds::resource::schedule::StartupTask>,
     /// What happens to the injected fields when the resource is deleted, if it says so.
     pub deletion_policy: Option<DeletionPolicy>,
     /// Whether the operator restarts pods after a change of the app's Redis configuration.
@@ -216,7 +217,12 @@ impl ValidatedCluster {
     /// Returns each of `schedules` with the schedule of the resource that it comes from.
     pub fn written_schedules(
         &self,
-    ) -> impl Iterator<Item = (&cabloy_crds::resource::Schedule, &agent_config::Schedule)> {
+    ) -> impl Iterator<
+        Item = (
+            &cabloy_crds::resource::schedule::Schedule,
+            &agent_config::Schedule,
+        ),
+    > {
         let written = self.spec.schedules.iter();
         let each =
             written.flat_map(|schedule| std::iter::repeat_n(schedule, schedule.names().len()));
@@ -224,7 +230,7 @@ impl ValidatedCluster {
     }
 
     /// Returns the keyspaces of the app, as far as the resource names them.
-    pub(crate) fn keyspaces(&self) -> Vec<agent_config::Keyspace> {
+    pub(crate) fn keyspaces(&self) -> Vec<agent_config::installation::Keyspace> {
         let cluster = format!("{}/{}", self.identity.namespace, self.identity.name);
         role_data::keyspaces(&self.spec, &self.app.name, &self.roles, &cluster)
     }
@@ -430,7 +436,7 @@ fn check_leader(
     };
     if roles
         .iter()
-        .all(|role| role.name != cabloy_crds::names::REDLOCK_ROLE)
+        .all(|role| role.name != cabloy_model::names::REDLOCK_ROLE)
     {
         errors.push(ValidationError::invalid(
             "redis.roles.redlock",
@@ -446,7 +452,7 @@ fn check_agent(settings: Option<&AgentSettings>, errors: &mut Vec<ValidationErro
     let invalid = settings
         .iter()
         .filter_map(|settings| settings.tracing.as_ref())
-        .flat_map(agent_config::Tracing::validation_errors);
+        .flat_map(agent_config::tracing::Tracing::validation_errors);
     errors.extend(invalid.map(|(field, message)| {
         ValidationError::invalid(format!("agent.tracing.{field}"), message)
     }));
@@ -468,7 +474,7 @@ fn resolve_app(
         fallback_port: app
             .port
             .is_none()
-            .then_some(cabloy_crds::names::DEFAULT_APP_PORT),
+            .then_some(cabloy_model::names::DEFAULT_APP_PORT),
         health: health(app.framework, app.health_path.as_deref()),
         max_concurrent_calls: agent
             .max_concurrent_calls
@@ -503,10 +509,13 @@ fn agent_settings(agent: &Agent) -> AgentSettings {
             sets: Vec::new(),
             awaits_agents: false,
         },
-        tracing: agent.tracing.as_ref().map(|tracing| agent_config::Tracing {
-            endpoint: tracing.endpoint.clone(),
-            sample_ratio: tracing.sample_ratio.unwrap_or(1.0),
-        }),
+        tracing: agent
+            .tracing
+            .as_ref()
+            .map(|tracing| agent_config::tracing::Tracing {
+                endpoint: tracing.endpoint.clone(),
+                sample_ratio: tracing.sample_ratio.unwrap_or(1.0),
+            }),
     }
 }
 
@@ -544,7 +553,7 @@ fn pause(app: &App) -> Option<i64> {
 ///
 /// The default for framework `cabloy4` is its echo route, which exists on every installation.
 fn health(framework: Framework, path: Option<&str>) -> agent_config::Health {
-    use cabloy_crds::enums::Method;
+    use cabloy_model::enums::Method;
     match (path, framework) {
         (Some(path), _) => agent_config::Health::Http {
             method: Method::Get,
@@ -552,13 +561,13 @@ fn health(framework: Framework, path: Option<&str>) -> agent_config::Health {
         },
         (None, Framework::Cabloy4) => agent_config::Health::Http {
             method: Method::Post,
-            path: cabloy_crds::names::ECHO_PATH.to_owned(),
+            path: cabloy_model::names::ECHO_PATH.to_owned(),
         },
         (None, Framework::Vona | Framework::Generic) => agent_config::Health::Tcp {},
     }
 }
 
-fn resolve_workload(workload: &cabloy_crds::resource::Workload) -> Workload {
+fn resolve_workload(workload: &cabloy_crds::resource::workload::Workload) -> Workload {
     let node_options = workload.node_options.as_deref().unwrap_or_default();
     Workload {
         reference: workload.into(),

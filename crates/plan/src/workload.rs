@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use cabloy_crds::{
+use cabloy_crds::resource::workload::{Workload, WorkloadKind};
+use cabloy_model::{
     names::AGENT_CONTAINER,
     object_names::{
         BOOT_CONFIG_MAP, BOOT_VOLUME, CLAIMED_BY, CONFIG_VOLUME, FIELD_MANAGER, INJECT,
         RESTARTED_AT, SECRETS_CHANGED_AT, boot_prefix,
     },
-    resource::{Workload, WorkloadKind},
 };
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};

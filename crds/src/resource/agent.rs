@@ -6,7 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::syntax::duration::{Duration, between};
+use crate::resource::schema::between;
+use cabloy_model::syntax::duration::Duration;
 
 /// Settings of the agent.
 #[serde_with::skip_serializing_none]

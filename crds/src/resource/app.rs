@@ -4,10 +4,11 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Header, SecretRef};
-use crate::model::enums::Framework;
-use crate::model::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
-use crate::syntax::duration::Duration;
+use super::SecretRef;
+use crate::resource::target::Header;
+use cabloy_model::enums::Framework;
+use cabloy_model::names::{DEFAULT_APP_PORT, DEFAULT_VONA_PORT};
+use cabloy_model::syntax::duration::Duration;
 
 /// The app that the workloads run.
 #[serde_with::skip_serializing_none]

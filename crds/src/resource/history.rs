@@ -3,7 +3,8 @@
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::syntax::duration::{Duration, between};
+use crate::resource::schema::between;
+use cabloy_model::syntax::duration::Duration;
 
 /// Past runs that agents keep for each schedule and startup task, on the masters of role redlock.
 #[serde_with::skip_serializing_none]

@@ -4,7 +4,7 @@ use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
 use super::SecretRef;
-use crate::model::enums::{Language, ReceiverType};
+use cabloy_model::enums::{Language, ReceiverType};
 
 /// Messages about failures, which the leader sends.
 #[derive(KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]

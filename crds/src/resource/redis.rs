@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::schema::{host_schema, secret_key_schema, secret_name_schema, username_schema};
 use super::{SecretKeyRef, SecretRef};
-use crate::model::names::DEFAULT_CONNECTION;
+use cabloy_model::names::DEFAULT_CONNECTION;
 
 /// Redis servers of the app, and which role uses which server.
 #[serde_with::skip_serializing_none]

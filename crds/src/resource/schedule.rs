@@ -6,12 +6,13 @@ use serde_json::Value;
 
 use super::schema::tenants_schema;
 use super::target::{StartupTarget, Target};
-use crate::model::enums::{
+use crate::resource::retry::RetrySpec;
+use crate::resource::schema::between;
+use cabloy_model::enums::{
     CatchUpPolicy, Gate, OnInterrupt, OnTimeout, Overlap, RunOn, StartupRun,
 };
-use crate::model::retry::RetrySpec;
-use crate::model::task_id::{Shard, TaskId};
-use crate::syntax::duration::{Duration, between};
+use cabloy_model::syntax::duration::Duration;
+use cabloy_model::task_id::{Shard, TaskId};
 
 /// A call to the app at fixed times. Write exactly one of `cron` and `every`.
 #[serde_with::skip_serializing_none]

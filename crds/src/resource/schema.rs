@@ -1,5 +1,7 @@
 //! Schemas of fields that have no type of their own, such as host names.
 
+use cabloy_model::syntax::duration::Duration;
+
 pub(super) fn host_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "string",
@@ -85,7 +87,7 @@ pub(super) fn tenants_schema(_: &mut schemars::SchemaGenerator) -> schemars::Sch
     })
 }
 
-/// Days and periods, as [`crate::workdays::Days`] reads them.
+/// Days and periods, as [`cabloy_model::syntax::workdays::Days`] reads them.
 pub(super) fn days_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "array",
@@ -100,4 +102,24 @@ pub(super) fn days_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema
             }]
         }
     })
+}
+
+/// Returns the rule that a duration is between `min` and `max`.
+///
+/// CEL knows no days. So the rule reads each day as an hour, and adds the other 23 hours, which are 82,800 seconds.
+pub(super) fn between(min: &str, max: &str) -> kube::core::Rule {
+    let hours = "duration(self.replace('d', 'h'))";
+    let seconds = max
+        .parse::<Duration>()
+        .map_or(0, |max| max.as_millis() / 1_000);
+    let rule = format!(
+        "{hours} >= duration('{min}') && {hours} <= duration('{max}') && (!self.contains('d') || \
+         int(self.find('[0-9]+')) * 82800 + {hours}.getSeconds() <= {seconds})"
+    );
+    let message = match min {
+        "0s" => format!("must be at most {max}"),
+        "1ms" => format!("must be more than 0s, and at most {max}"),
+        _ => format!("must be between {min} and {max}"),
+    };
+    kube::core::Rule::new(rule).message(&*message)
 }

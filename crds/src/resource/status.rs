@@ -4,16 +4,16 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::Finding;
-use crate::model::agent_token::AgentToken;
-use crate::model::finished_run::ReportedVerdict;
-use crate::model::message::Message;
-use crate::model::problem::ProblemKind;
-use crate::model::redis_edit::EditStep;
-use crate::model::request::{Receipt, RequestState};
-use crate::model::task_id::is_native;
-use crate::reports::agent_status::{AgentStatus, FinishedRun, StartupState};
-use crate::schedule_state::{Health, ScheduleHealth, Stored};
+use cabloy_diagnosis::finding::Finding;
+use cabloy_diagnosis::schedule_state::{Health, ScheduleHealth, Stored};
+use cabloy_model::agent_token::AgentToken;
+use cabloy_model::finished_run::{FinishedRun, ReportedVerdict};
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_edit::EditStep;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
+use cabloy_model::request::{Receipt, RequestState};
+use cabloy_model::task_id::is_native;
 
 /// Observed state of the `CabloyCluster`.
 #[serde_with::skip_serializing_none]
@@ -332,7 +332,7 @@ impl ScheduleStatus {
         })
     }
 
-    /// Returns the status as evidence for [`crate::schedule_state::evaluate`]. `None` if it has no state that this
+    /// Returns the status as evidence for [`cabloy_diagnosis::schedule_state::evaluate`]. `None` if it has no state that this
     /// version knows.
     #[must_use]
     pub fn stored(&self) -> Option<Stored> {

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::SecretKeyRef;
 use super::schema::{any_schema, name_schema, subdomain_schema};
-use crate::model::enums::{BackoffKind, Method};
-use crate::syntax::duration::{Duration, between};
-use crate::syntax::json_text::JsonText;
+use crate::resource::schema::between;
+use cabloy_model::enums::{BackoffKind, Method};
+use cabloy_model::syntax::duration::Duration;
+use cabloy_model::syntax::json_text::JsonText;
 
 /// Target of a schedule. Write exactly one field.
 #[serde_with::skip_serializing_none]

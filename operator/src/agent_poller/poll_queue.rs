@@ -10,11 +10,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus};
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::{Source, Trait};
-use cabloy_crds::role_move::MoveDetails;
+use cabloy_model::{
+    finished_run::FinishedRun,
+    message::Message,
+    problem::{Source, Trait},
+    reports::agent_status::{AgentStatus, ScheduleStatus},
+    role_move::MoveDetails,
+    syntax::foreign_text::ForeignText,
+};
 use cabloy_plan::PollResult;
 use jiff::Timestamp;
 
@@ -379,9 +382,9 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
 mod tests {
     use std::assert_matches;
 
-    use cabloy_crds::{
-        agent_status::{ElectionStatus, Problem},
+    use cabloy_model::{
         problem::ProblemKind,
+        reports::{agent_problem::Problem, agent_status::ElectionStatus},
     };
 
     use super::*;

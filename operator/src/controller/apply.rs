@@ -8,7 +8,8 @@ pub mod removal;
 pub mod ungated;
 pub mod workloads;
 
-use cabloy_crds::{problem::ProblemKind, resource::DeletionPolicy};
+use cabloy_crds::resource::DeletionPolicy;
+use cabloy_model::problem::ProblemKind;
 use cabloy_plan::{
     AgentPod, Blocked, ClusterRef, LiveWorkload, ObservedState, PollResult, Prepared, RoleMoves,
     WorkloadNotice, WorkloadPlan, WorkloadRef,
@@ -328,11 +329,11 @@ mod tests {
     use super::workloads::Write;
     use super::*;
     use crate::fake_api;
-    use cabloy_crds::object_names::CLAIMED_BY;
+    use cabloy_model::object_names::CLAIMED_BY;
 
     fn web() -> WorkloadRef {
         WorkloadRef {
-            kind: cabloy_crds::resource::WorkloadKind::Deployment,
+            kind: cabloy_crds::resource::workload::WorkloadKind::Deployment,
             name: "web".into(),
         }
     }

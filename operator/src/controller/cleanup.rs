@@ -10,9 +10,9 @@ use std::{
     time::Duration,
 };
 
-use cabloy_crds::{
+use cabloy_crds::resource::{DeletionPolicy, workload::WorkloadKind};
+use cabloy_model::{
     object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECT, KEPT_SETTINGS, ON_DELETION},
-    resource::{DeletionPolicy, WorkloadKind},
     switchover::Stage,
 };
 use cabloy_plan::{ClusterRef, ObservedState, StoredCluster, WorkloadRef, build_withdrawal};

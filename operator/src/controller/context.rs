@@ -9,7 +9,7 @@ use crate::health_endpoints::ServerState;
 use crate::metrics::Metrics;
 use crate::serialized::Serialized;
 use crate::watches::Stores;
-use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::resource::status::CabloyClusterStatus;
 use cabloy_plan::ValidationError;
 use cabloy_plan::{ClusterRef, ObservedState, Settings, emptied_list};
 use kube::Client;
@@ -43,7 +43,7 @@ pub(super) struct ResourceState {
     /// Status that was last written, and the time of the write.
     pub last_status: Option<(Serialized<CabloyClusterStatus>, Instant)>,
     /// All open problems. A condition names only its worst one.
-    pub problems: Vec<cabloy_crds::problem::ProblemKind>,
+    pub problems: Vec<cabloy_model::problem::ProblemKind>,
     /// Failures that Events have reported. `None` before the first reconciliation.
     pub reported_failures: Option<ReportedFailures>,
     /// Removals of the injected fields, by UID of the workload.

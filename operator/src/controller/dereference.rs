@@ -6,12 +6,15 @@ pub mod ungated;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::{AgentFile, BootFile, RoleFile},
-    format,
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::{
+    files::{
+        agent_config::{AgentFile, BootFile},
+        format,
+    },
     names::{AGENT_FILE, BOOT_FILE, LEADER_FILE, REDLOCK_ROLE},
     object_names::{CLAIMED_BY, CLUSTER_LABEL, INJECTED_FIELDS, agent_config_map, role_config_map},
-    resource::WorkloadKind,
+    redis_client::RoleFile,
     switchover::Stage,
 };
 use cabloy_plan::{

@@ -7,15 +7,14 @@ mod failures;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::agent_config::Queues;
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_request::{JobAction, JobReceipt, JobRequest};
-use cabloy_crds::message;
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::problem::{Source, Trait};
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::resource::RestoredScheduleStatus;
+use cabloy_crds::resource::status::{CabloyClusterStatus, RestoredScheduleStatus};
+use cabloy_model::files::agent_config::Queues;
+use cabloy_model::job_request::{JobAction, JobReceipt, JobRequest};
+use cabloy_model::message;
+use cabloy_model::problem::{Source, Trait};
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::syntax::job_pattern::JobPattern;
+use cabloy_model::syntax::one_line::one_line;
 use kube::runtime::events::{Event, EventType};
 
 pub use self::failures::{FailureEvent, ReportedFailures};
@@ -285,9 +284,9 @@ pub fn redlock_move_change(
         let role = status
             .roles
             .iter()
-            .find(|role| role.name == cabloy_crds::names::REDLOCK_ROLE);
+            .find(|role| role.name == cabloy_model::names::REDLOCK_ROLE);
         let is_applied = |master| role.is_some_and(|role| role.endpoints.contains(master));
-        let is_being_tested = status.redis_edit == Some(cabloy_crds::redis_edit::EditStep::Test);
+        let is_being_tested = status.redis_edit == Some(cabloy_model::redis_edit::EditStep::Test);
         status
             .redlock_move
             .as_ref()

@@ -3,10 +3,8 @@
 //! The deletion of a paused resource changes no pod. If no operator runs at that time, the next one learns of the pause
 //! only from this annotation.
 
-use cabloy_crds::{
-    object_names::{ON_DELETION, PAUSED},
-    resource::{DeletionPolicy, WorkloadKind},
-};
+use cabloy_crds::resource::{DeletionPolicy, workload::WorkloadKind};
+use cabloy_model::object_names::{ON_DELETION, PAUSED};
 use cabloy_plan::{ClusterRef, StoredCluster, WorkloadRef};
 use kube::api::{ObjectMeta, Patch, PatchParams};
 use kube::runtime::reflector::ObjectRef;

@@ -1,8 +1,8 @@
 //! Decides when a resource is reconciled again.
 
 use super::status;
-use cabloy_crds::problem::{ConditionStatus, ProblemKind};
-use cabloy_crds::{CabloyClusterStatus, redis_edit::EditStep, resource::ScheduleStatus};
+use cabloy_crds::resource::status::{CabloyClusterStatus, ScheduleStatus};
+use cabloy_model::{condition::ConditionStatus, problem::ProblemKind, redis_edit::EditStep};
 use cabloy_plan::{ObservedState, REPLACEMENT_TIME};
 use jiff::Timestamp;
 use kube::runtime::controller::Action;
@@ -222,7 +222,7 @@ mod tests {
     #[test]
     fn an_argo_rollout_shortens_a_long_delay_and_lengthens_no_short_one() {
         let reference = cabloy_plan::WorkloadRef {
-            kind: cabloy_crds::resource::WorkloadKind::Deployment,
+            kind: cabloy_crds::resource::workload::WorkloadKind::Deployment,
             name: "web".to_owned(),
         };
         let rolling = serde_json::json!({"metadata": {"generation": 2}, "spec": {"replicas": 1}});

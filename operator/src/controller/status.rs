@@ -19,17 +19,20 @@ mod write_interval;
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Place;
-use cabloy_crds::{
-    CabloyClusterStatus,
-    agent_config::{RedisClient, Schedule},
-    diagnosis::{Finding, diagnose},
+use cabloy_crds::resource::status::{CabloyClusterStatus, RoleStatus};
+use cabloy_diagnosis::{
+    finding::{Finding, diagnose},
+    schedule_state::Health,
+};
+use cabloy_model::{
+    condition::{ConditionStatus, ConditionType},
+    files::agent_config::Schedule,
+    message::Message,
     names::REDLOCK_ROLE,
     object_names::role_config_map,
-    problem::{ConditionStatus, ConditionType, ProblemKind},
-    resource::RoleStatus,
-    schedule_state::Health,
+    problem::ProblemKind,
+    redis_client::RedisClient,
+    remedy::Place,
     task_id::{TaskId, is_native},
 };
 use cabloy_plan::{ClusterRef, ObservedState, ValidatedCluster, ValidationError};

@@ -2,7 +2,7 @@
 //!
 //! The messages of conditions are not logged, because a validation error may quote a value of the resource.
 
-use cabloy_crds::CabloyClusterStatus;
+use cabloy_crds::resource::status::CabloyClusterStatus;
 use cabloy_plan::RedisEdit;
 
 /// Logs why the workloads keep the Redis settings before an edit.

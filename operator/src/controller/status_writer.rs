@@ -1,6 +1,7 @@
 //! Writes the status of a resource, and publishes its Events.
 
-use cabloy_crds::{CabloyCluster, CabloyClusterStatus, object_names::FIELD_MANAGER};
+use cabloy_crds::resource::{CabloyCluster, status::CabloyClusterStatus};
+use cabloy_model::object_names::FIELD_MANAGER;
 use cabloy_plan::{ClusterRef, ObservedState, StoredCluster};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;

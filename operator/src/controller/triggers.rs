@@ -6,10 +6,8 @@ use std::fmt;
 use std::hash::Hash;
 use std::time::Duration;
 
-use cabloy_crds::{
-    object_names::{CLAIMED_BY, CLUSTER_LABEL},
-    resource::WorkloadKind,
-};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::object_names::{CLAIMED_BY, CLUSTER_LABEL};
 use cabloy_plan::{StoredCluster, WorkloadRef};
 use futures::{Stream, StreamExt as _};
 use kube::runtime::controller::{Config, Controller};

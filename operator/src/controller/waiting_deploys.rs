@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::{object_names::RETRIED_AT, resource::WorkloadKind};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::object_names::RETRIED_AT;
 use cabloy_plan::{ClusterRef, WorkloadRef};
 use jiff::Timestamp;
 use kube::Client;

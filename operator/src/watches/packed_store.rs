@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use cabloy_crds::object_names::CLUSTER_LABEL;
+use cabloy_model::object_names::CLUSTER_LABEL;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt as _};
 use parking_lot::RwLock;

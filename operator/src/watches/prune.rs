@@ -3,7 +3,7 @@
 mod pod;
 
 use super::parse::{Watched, or_empty};
-use cabloy_crds::object_names::{
+use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, CONTAINER_INPUTS, REDIS_INPUTS, RELOADER_IGNORE,
     WORKLOAD_INPUTS, boot_prefix, prefix,
 };

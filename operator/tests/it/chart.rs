@@ -793,7 +793,8 @@ async fn install_upgrade_uninstall() {
 fn the_chart_has_the_operators_default_resources_for_agents() {
     let values = fs::read_to_string(checkout("charts/cabloy-operator/values.yaml")).unwrap();
     let values: Value = serde_yaml::from_str(&values).unwrap();
-    let default: Value = serde_json::from_str(cabloy_crds::names::DEFAULT_AGENT_RESOURCES).unwrap();
+    let default: Value =
+        serde_json::from_str(cabloy_model::names::DEFAULT_AGENT_RESOURCES).unwrap();
     assert_eq!(values["agent"]["resources"], default);
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use cabloy_crds::{CabloyCluster, resource::WorkloadKind};
+use cabloy_crds::resource::{CabloyCluster, workload::WorkloadKind};
 use cabloy_plan::LiveWorkload;
 use cabloy_testkit::process::{Process, child_command};
 use cabloy_testkit::wait::until;

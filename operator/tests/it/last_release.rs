@@ -11,8 +11,8 @@ use crate::harness::{SOON, text};
 
 /// Files of an operator that uses all fields.
 const FILES: [&str; 2] = [
-    include_str!("../../../plan/src/build/golden/cabloy4.yaml"),
-    include_str!("../../../plan/src/build/golden/vona-roles.yaml"),
+    include_str!("../../../crates/plan/src/build/golden/cabloy4.yaml"),
+    include_str!("../../../crates/plan/src/build/golden/vona-roles.yaml"),
 ];
 
 #[tokio::test]

@@ -44,13 +44,13 @@ async fn in_an_office_our_programs_connect_wherever_kubectl_ioredis_and_curl_do(
         kubectl -n $ns create serviceaccount ci
         kubectl -n $ns create rolebinding ci --clusterrole=cluster-admin --serviceaccount=$ns:ci
         kubectl -n $ns create token ci >token
-        unshare --net --mount-proc --pid --kill-child node {}/../tests/office/compare.mjs {} {} {}",
+        unshare --net --mount-proc --pid --kill-child node {}/../tests/tools/office/compare.mjs {} {} {}",
         dir.path().display(),
         &*stage.namespace,
         env!("CARGO_MANIFEST_DIR"),
         program("cabloy").unwrap().display(),
         program("cabloy-agent").unwrap().display(),
-        npm::modules("redlock").display()
+        npm::modules("libraries/redlock").display()
     );
     let _ = stage.cluster.shell(&script).await.success();
     forward.abort();

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use cabloy_crds::{
-    agent_status::AgentStatus,
+use cabloy_model::{
+    reports::agent_status::AgentStatus,
     role_move::{MoveDetails, RoleMoveProgress},
 };
 use cabloy_testkit::pod::Apps;

@@ -7,10 +7,13 @@ mod refusals;
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::LeaderFile;
-use cabloy_crds::redis_edit::Unverified;
-use cabloy_crds::switchover::{Commit, SwitchoverState};
-use cabloy_crds::{CabloyCluster, agent_status::AgentStatus, format};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::{
+    files::{agent_config::LeaderFile, format},
+    redis_edit::Unverified,
+    reports::agent_status::AgentStatus,
+    switchover::{Commit, SwitchoverState},
+};
 use cabloy_plan::{ClusterRef, validate};
 use cabloy_testkit::cache::checkout;
 use cabloy_testkit::pod::Agent;

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Copies this app into the folder OUT, with the packages that the newest release of CabloyJS 4 on npm asks for.
 #
-# Usage: tests/cabloy-v4/new-project.sh OUT
+# Usage: tests/apps/cabloy-v4/new-project.sh OUT
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 rm -rf "${1:?folder for the app}"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds a new project of the newest Vona with Vona's own builder, and with the modules that `make operations` calls.
 #
-# Usage: tests/vona/new-project.sh OUT
+# Usage: tests/apps/vona/new-project.sh OUT
 #
 # OUT becomes the build context of examples/vona/Dockerfile. The last line of the output names the version of Vona.
 # Vona needs Node.js 24 and pnpm. If VONA_PROJECT names a backend folder with installed packages, the script changes and
@@ -19,7 +19,7 @@ create_module() {
 }
 
 [ $# -eq 1 ] || fail "Usage: $0 OUT"
-tests=$(cd "$(dirname "$0")/.." && pwd)
+tests=$(cd "$(dirname "$0")/../.." && pwd)
 mkdir -p "$1"
 out=$(cd "$1" && pwd)
 
@@ -47,16 +47,16 @@ else
 fi
 
 create_module shop-jobs
-cp "$tests/fixtures/native/vona.ts" src/module/shop-jobs/src/index.ts
-cp "$tests/fixtures/native/vona-data.ts" src/module/shop-jobs/src/data.ts
-cp "$tests/fixtures/native/work.cjs" src/module/shop-jobs/src/
+cp "$tests/apps/fixtures/native/vona.ts" src/module/shop-jobs/src/index.ts
+cp "$tests/apps/fixtures/native/vona-data.ts" src/module/shop-jobs/src/data.ts
+cp "$tests/apps/fixtures/native/work.cjs" src/module/shop-jobs/src/
 
 create_module fx-probe
-cp -R "$tests/vona/app/src/module/fx-probe/src/controller" src/module/fx-probe/src/
+cp -R "$tests/apps/vona/app/src/module/fx-probe/src/controller" src/module/fx-probe/src/
 
 npm run vona :tools:metadata shop-jobs fx-probe
 
-# The names of tests/vona/app. This file overrides the project's other env files.
+# The names of tests/apps/vona/app. This file overrides the project's other env files.
 cat >>env/.env.prod.docker.local <<'ENV'
 
 APP_NAME = shop

@@ -1,5 +1,5 @@
 // Renders the conditions with their problems. No program prints them, so this reads their declarations. A test in
-// `crds/src/model/problem.rs` compares the result with the compiled list.
+// `crates/model/src/problem.rs` compares the result with the compiled list.
 import assert from 'node:assert/strict';
 import { captures, read } from '../manual.mjs';
 import { CONDITIONS } from './problems-chinese.mjs';
@@ -9,8 +9,8 @@ const SEVERITIES = { 'Not ready': 'Error|Transient', Warnings: 'Warning', Hints:
 
 /** Returns one row for each condition. */
 function rows() {
-  const types = read('crds/src/model/condition.rs');
-  const [declarations] = captures(read('crds/src/model/problem.rs'), /^problems! \{([^]*?)^\}/gm);
+  const types = read('crates/model/src/condition.rs');
+  const [declarations] = captures(read('crates/model/src/problem.rs'), /^problems! \{([^]*?)^\}/gm);
   return [...declarations.matchAll(/^ {4}(\w+) \{([^]*?)^ {4}\}/gm)].map(([, name, problems]) => {
     const [comment] = captures(types, new RegExp(`((?: +///.*\\n)+) +${name},`, 'g'));
     const lists = Object.values(SEVERITIES).map(it => captures(problems, new RegExp(`(\\w+): (?:${it}),`, 'g')));

@@ -1,5 +1,5 @@
 // Renders the meaning of each problem, and what to do. The English text is the doc comment of the kind in
-// `crds/src/model/problem.rs`. The Chinese text is that of the dashboard, with the links of the English one.
+// `crates/model/src/problem.rs`. The Chinese text is that of the dashboard, with the links of the English one.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
@@ -48,7 +48,7 @@ function kindsOf(rows) {
  * @param {(kind: Kind) => string} entry
  */
 function sections(lastHeading, entry) {
-  const [declarations] = captures(read('crds/src/model/problem.rs'), /^problems! \{([^]*?)^\}/gm);
+  const [declarations] = captures(read('crates/model/src/problem.rs'), /^problems! \{([^]*?)^\}/gm);
   const [ofConditions, ofCommand] = declarations.split(/^ {4};$/m);
   const groups = [...ofConditions.matchAll(/^ {4}(\w+) \{([^]*?)^ {4}\}/gm)].map(match => match.slice(1));
   return [...groups, [lastHeading, ofCommand]]
@@ -133,7 +133,7 @@ export function problems() {
  * @param {string} name of the function
  */
 function chineseTexts(name) {
-  const [body] = captures(read('crds/src/texts/chinese.rs'), new RegExp(`fn ${name}\\(([^]*?)^\\}`, 'gm'));
+  const [body] = captures(read('crates/diagnosis/src/texts/chinese.rs'), new RegExp(`fn ${name}\\(([^]*?)^\\}`, 'gm'));
   const arms = [...body.matchAll(/((?:\w*Kind::\w+[\s|]*)+)=> \{?\s*"((?:.*\\\n)*.*)"/g)];
   return new Map(
     arms.flatMap(([, kinds, text]) => captures(kinds, /::(\w+)/g).map(kind => [kind, text.replace(/\\\n */g, '')])),

@@ -3,7 +3,7 @@
 use std::assert_matches;
 use std::collections::BTreeSet;
 
-use cabloy_crds::problem::Severity;
+use cabloy_model::problem::Severity;
 use cabloy_testkit::cabloy::post;
 use cabloy_testkit::events::{Event, tick_of};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cabloy_crds::object_names::{RETRY, SUSPEND, TRIGGER};
-use cabloy_crds::queue_report::FailedJobs;
+use cabloy_model::object_names::{RETRY, SUSPEND, TRIGGER};
+use cabloy_model::reports::queue_report::FailedJobs;
 use cabloy_testkit::cabloy::BOOT;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait::until;

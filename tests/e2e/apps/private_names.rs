@@ -55,7 +55,7 @@ async fn an_app_works_without_each_private_name_and_the_status_names_the_loss(
         // The app loads that file itself.
         Framework::Vona => ("vona", String::new()),
         Framework::Cabloy4 => {
-            let rename = npm::fixture("vona").join("app/rename.mjs");
+            let rename = npm::fixture("apps/vona").join("app/rename.mjs");
             ("cabloy4", format!("--require {}", rename.display()))
         }
     };

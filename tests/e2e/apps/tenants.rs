@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
-use cabloy_crds::problem::Severity;
+use cabloy_model::problem::Severity;
 use cabloy_testkit::cabloy::post;
 use cabloy_testkit::events::tick_of;
 use cabloy_testkit::proxy::Proxy;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use cabloy_crds::agent_status::Verdict;
+use cabloy_model::finished_run::Verdict;
 use cabloy_testkit::cabloy::{self, APP, Answer};
 use cabloy_testkit::wait::until;
 use cabloy_tests::images::cabloy_v4;

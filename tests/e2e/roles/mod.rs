@@ -4,8 +4,8 @@
 use std::assert_matches;
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::finished_run::ReportedVerdict;
+use cabloy_model::finished_run::ReportedVerdict;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_testkit::cabloy::{self, APP};
 use cabloy_testkit::require;
 use cabloy_testkit::wait::until;

@@ -1,6 +1,6 @@
 //! Switchovers while agents, processes, servers and the operator fail.
 
-use cabloy_crds::object_names::ABANDON_MOVE;
+use cabloy_model::object_names::ABANDON_MOVE;
 use cabloy_testkit::pod::SOON;
 use cabloy_testkit::{process, wait};
 use rustix::process::Signal;

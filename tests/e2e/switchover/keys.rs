@@ -1,7 +1,7 @@
 //! Which keys a switchover copies, keeps and deletes.
 
-use cabloy_crds::object_names::CONFIRM_MOVE;
-use cabloy_crds::switchover::SwitchoverProgress;
+use cabloy_model::object_names::CONFIRM_MOVE;
+use cabloy_model::switchover::SwitchoverProgress;
 use cabloy_testkit::redis::Version;
 use cabloy_testkit::require;
 

@@ -1,6 +1,6 @@
 //! Edits that leave a server which is full or read-only, or which has another Secret than the new one.
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 
 use super::*;
 

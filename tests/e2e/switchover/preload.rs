@@ -19,9 +19,9 @@ fn assert_passes(script: &str, args: &[u64], library: (&str, &str)) -> Result<()
         ("DEAD", free_port()?),
     ];
     let output = child_command(npm::node(npm::INSTALLED_NODE))
-        .arg(npm::fixture("fixtures").join(script))
+        .arg(npm::fixture("apps/fixtures").join(script))
         .args(args.iter().map(u64::to_string))
-        .env("NODE_PATH", npm::modules("cabloyjs"))
+        .env("NODE_PATH", npm::modules("libraries/cabloyjs"))
         .env(library.0, library.1)
         .env("LEADER_FILE", old.dir().join("leader.json"))
         .envs(ports.map(|(name, port)| (name, port.to_string())))
@@ -52,7 +52,7 @@ fn the_function_of_the_guide_connects_also_with_a_url_in_a_secret() -> Result<()
 #[test]
 fn the_drain_keeps_its_rules_with_each_version_of_bullmq() -> Result<()> {
     for bullmq in ["egg-born-backend/node_modules/bullmq", "bullmq", "bullmq-6"] {
-        let folder = npm::modules("cabloyjs").join(bullmq);
+        let folder = npm::modules("libraries/cabloyjs").join(bullmq);
         assert_passes("drain.js", &[], ("BULLMQ", &folder.to_string_lossy()))?;
     }
     Ok(())

@@ -1,8 +1,8 @@
 //! Input: the status of an answer, its headers and its body, with tabs between them.
 
 use cabloy_agent::app::{Body, RequestKind, Response, ResponseAction, interpret_response};
-use cabloy_crds::enums::Framework;
 use cabloy_engine::runs::OutcomeKind;
+use cabloy_model::enums::Framework;
 use http::uri::PathAndQuery;
 use serde_json::Value;
 

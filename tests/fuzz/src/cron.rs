@@ -1,6 +1,6 @@
 //! Input: a cron expression.
 
-use cabloy_crds::cron;
+use cabloy_model::syntax::cron;
 
 use crate::NOW;
 

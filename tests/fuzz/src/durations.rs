@@ -1,6 +1,6 @@
 //! Input: a duration.
 
-use cabloy_crds::duration::Duration;
+use cabloy_model::syntax::duration::Duration;
 
 pub(crate) fn check(text: &str) -> bool {
     let Ok(duration) = text.parse::<Duration>() else {

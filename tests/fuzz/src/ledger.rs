@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::core::{Action, Config, Core, Event, StepContext};
 use cabloy_engine::safeguards::Rules;
 use cabloy_engine::startup::{Capabilities, RuntimeEnvironment};
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::Owner;
 use cabloy_redlock::message::NodeMessage;
 use cabloy_redlock::record::{Record, Records};

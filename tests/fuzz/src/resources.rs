@@ -3,9 +3,9 @@
 use std::assert_matches;
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::names::AGENT_FILE;
 use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::names::AGENT_FILE;
 use cabloy_plan::{
     ClusterRef, ObservedState, Requests, Settings, ValidatedCluster, ValidationError,
 };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 
-import { headers, open, send, until } from '../../client/test/call.js';
+import { headers, open, send, until } from '../../../client/test/call.js';
 
 const [port, eventsFile] = process.argv.slice(2);
 const PATH = '/api/cabloy/agent/run';

@@ -25,7 +25,7 @@ struct Args {
     /// Run only this seed, with a trace.
     #[arg(long)]
     seed: Option<u64>,
-    /// Remove a rule, by its name in redlock/src/rule.rs or engine/src/safeguards.rs. The run should then find a
+    /// Remove a rule, by its name in crates/redlock/src/rule.rs or crates/engine/src/safeguards.rs. The run should then find a
     /// violation.
     #[arg(long)]
     without: Vec<String>,

@@ -23,7 +23,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
 use cabloy_redlock::core::{CallId, Event, NodeId, Timer};
 use cabloy_redlock::message::{Body, Incarnation, NodeMessage, Reply, Request};
 use cabloy_redlock::model::{ModelNode, NodeState};

@@ -1,4 +1,4 @@
-//! Images of the real `CabloyJS` 4 backend in `tests/cabloy-v4`, and of a `MariaDB` server with its database.
+//! Images of the real `CabloyJS` 4 backend in `tests/apps/cabloy-v4`, and of a `MariaDB` server with its database.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Files and folders of the checkout that the images are built from.
-const SOURCES: [&str; 23] = [
+const SOURCES: [&str; 21] = [
     ".dockerignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -23,19 +23,17 @@ const SOURCES: [&str; 23] = [
     "bench/Cargo.toml",
     "bench/elector/Cargo.toml",
     "cli",
+    "crates",
     "crds",
-    "engine",
     "tests/fuzz/Cargo.toml",
     "operator",
     "packaging/notices.sh",
     "packaging/nss.c",
     "packaging/rootfs.sh",
-    "plan",
     "preload",
-    "redlock",
     "tests/sim/Cargo.toml",
     "tests/testkit/Cargo.toml",
-    "tests/workspace-hack/Cargo.toml",
+    "tests/tools/workspace-hack/Cargo.toml",
     "tests/Cargo.toml",
 ];
 

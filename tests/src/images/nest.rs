@@ -1,4 +1,4 @@
-//! Images of the `NestJS` app in `tests/nest-app`, and of Debian's `PostgreSQL`.
+//! Images of the `NestJS` app in `tests/apps/nest-app`, and of Debian's `PostgreSQL`.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -10,7 +10,7 @@ use cabloy_testkit::npm;
 
 use super::{Key, Store, copy_program, program, programs, run};
 
-const FIXTURE: &str = "nest-app";
+const FIXTURE: &str = "apps/nest-app";
 
 /// Parts of the fixture that the image is built from.
 const PARTS: [&str; 4] = ["src", "tsconfig.json", "package.json", "package-lock.json"];
@@ -31,7 +31,7 @@ pub fn app() -> Result<PathBuf> {
     for part in PARTS {
         key.tree(&fixture, Path::new(part))?;
     }
-    let dir = Store::open()?.kept(FIXTURE, &key, |store, dir| {
+    let dir = Store::open()?.kept("nest-app", &key, |store, dir| {
         let modules = npm::install(&fixture)?;
         let name = "docker.io/library/nest-app:1";
         let config = [

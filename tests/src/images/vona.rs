@@ -1,4 +1,4 @@
-//! Image of the real Vona app in `tests/vona`, from `examples/vona/Dockerfile`.
+//! Image of the real Vona app in `tests/apps/vona`, from `examples/vona/Dockerfile`.
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub fn app() -> Result<PathBuf> {
     }
     let checkout = cache::checkout();
     let parts = [
-        ("tests/vona/app", ""),
+        ("tests/apps/vona/app", ""),
         ("examples/vona-module", "src/module/cabloy-agent"),
         (
             "client",
@@ -42,7 +42,10 @@ pub fn app() -> Result<PathBuf> {
     let packages = ["package.json", "package-lock.json"];
     let mut key = Key::of("vona 1");
     key.text(CONFIG);
-    let others = ["examples/vona/Dockerfile", "tests/vona/package-lock.json"];
+    let others = [
+        "examples/vona/Dockerfile",
+        "tests/apps/vona/package-lock.json",
+    ];
     for path in parts.iter().map(|part| part.0).chain(others) {
         key.tree(&checkout, path.as_ref())?;
     }
@@ -53,7 +56,7 @@ pub fn app() -> Result<PathBuf> {
             npm::copy(&checkout.join(from), &built.join(to))?;
         }
         for file in packages {
-            fs::copy(npm::fixture("vona").join(file), built.join(file))?;
+            fs::copy(npm::fixture("apps/vona").join(file), built.join(file))?;
         }
         fs::write(built.join("bootstrap.js"), BOOTSTRAP)?;
         fs::write(built.join("config/config.prod.ts"), CONFIG)?;
@@ -62,7 +65,7 @@ pub fn app() -> Result<PathBuf> {
     Ok(dir.join("app.tar"))
 }
 
-/// Returns the image of a project that Vona's own builder has built, as `tests/vona/new-project.sh` leaves it.
+/// Returns the image of a project that Vona's own builder has built, as `tests/apps/vona/new-project.sh` leaves it.
 fn built_by_vona(project: &Path) -> Result<PathBuf> {
     let mut key = Key::of("vona build 1");
     key.tree(project, "dist/docker".as_ref())?;

@@ -5,7 +5,8 @@ use std::{
     ops::RangeInclusive,
 };
 
-use cabloy_crds::{agent_status::AgentStatus, resource::CabloyCluster};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::reports::agent_status::AgentStatus;
 use k8s_openapi::{api::apps::v1::Deployment, jiff::Timestamp};
 use serde_json::Value;
 

@@ -17,8 +17,8 @@ until [ "$(kubectl get pods --selector=app=shop-web --output=name | wc -l)" -eq 
 /// Returns the pod and its code.
 pub fn manifest(app: RealApp) -> Value {
     let files = json!({
-        "customers.js": include_str!("../../fixtures/probes/customers.js"),
-        "app.js": include_str!("../../fixtures/probes/app.js"),
+        "customers.js": include_str!("../../apps/fixtures/probes/customers.js"),
+        "app.js": include_str!("../../apps/fixtures/probes/app.js"),
     });
     let pod = json!({
         "terminationGracePeriodSeconds": 1,

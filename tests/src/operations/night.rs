@@ -1,6 +1,6 @@
 //! A job that outlasts the grace period. Each of its ticks must be in the app's log, or in a message.
 
-use cabloy_crds::failed_ticks::FailedTicks;
+use cabloy_model::failed_ticks::FailedTicks;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -5,11 +5,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use cabloy_crds::{
-    names::DEFAULT_CONNECTION,
-    resource::{Redis, Role},
-    role_contents::CABLOY4_ROLES,
-};
+use cabloy_crds::resource::redis::{Redis, Role};
+use cabloy_model::{names::DEFAULT_CONNECTION, role_contents::CABLOY4_ROLES};
 use serde::Serialize;
 use serde_json::{Value, json};
 

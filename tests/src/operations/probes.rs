@@ -111,9 +111,9 @@ impl Finding {
 /// Starts the probes.
 pub async fn start(stage: &Testbed, app: RealApp) {
     let files = json!({
-        "main.js": include_str!("../../fixtures/probes/main.js"),
-        "probes.js": include_str!("../../fixtures/probes/probes.js"),
-        "app.js": include_str!("../../fixtures/probes/app.js"),
+        "main.js": include_str!("../../apps/fixtures/probes/main.js"),
+        "probes.js": include_str!("../../apps/fixtures/probes/probes.js"),
+        "app.js": include_str!("../../apps/fixtures/probes/app.js"),
     });
     let env = json!([{"name": "FRAMEWORK", "value": app.framework()}]);
     load::start_pod(stage, POD_NAME, &files, &env).await;

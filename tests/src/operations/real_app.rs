@@ -30,9 +30,9 @@ pub struct Release<'a> {
 /// Framework of a real app.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum RealApp {
-    /// The app in `tests/cabloy-v4`.
+    /// The app in `tests/apps/cabloy-v4`.
     Cabloy4,
-    /// The app in `tests/vona`.
+    /// The app in `tests/apps/vona`.
     Vona,
 }
 
@@ -282,19 +282,25 @@ impl RealApp {
         let package = json!({"name": "egg-born-module-shop-jobs", "version": "1.0.0", "eggBornModule": {"dependencies": {"a-base": "4.0.0", "fx-probe": "1.0.0"}}});
         let mut code = setup::code();
         let module = [
-            ("work.cjs", include_str!("../../fixtures/native/work.cjs")),
+            (
+                "work.cjs",
+                include_str!("../../apps/fixtures/native/work.cjs"),
+            ),
             (
                 "cabloy4.js",
-                include_str!("../../fixtures/native/cabloy4.js"),
+                include_str!("../../apps/fixtures/native/cabloy4.js"),
             ),
             (
                 "cabloy4-data.js",
-                include_str!("../../fixtures/native/cabloy4-data.js"),
+                include_str!("../../apps/fixtures/native/cabloy4-data.js"),
             ),
-            ("vona.ts", include_str!("../../fixtures/native/vona.ts")),
+            (
+                "vona.ts",
+                include_str!("../../apps/fixtures/native/vona.ts"),
+            ),
             (
                 "vona-data.ts",
-                include_str!("../../fixtures/native/vona-data.ts"),
+                include_str!("../../apps/fixtures/native/vona-data.ts"),
             ),
             ("package.json", &package.to_string()),
         ];

@@ -149,10 +149,10 @@ pub fn code() -> Value {
     json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop-code"},
         "data": {
-            "server.js": include_str!("../../fixtures/server.js"),
-            "night.js": include_str!("../../fixtures/night.js"),
-            "generic.js": include_str!("../../fixtures/generic.js"),
-            "bootstrap.js": include_str!("../../fixtures/bootstrap.js"),
+            "server.js": include_str!("../../apps/fixtures/server.js"),
+            "night.js": include_str!("../../apps/fixtures/night.js"),
+            "generic.js": include_str!("../../apps/fixtures/generic.js"),
+            "bootstrap.js": include_str!("../../apps/fixtures/bootstrap.js"),
         }
     })
 }
@@ -182,7 +182,7 @@ pub fn app() -> Value {
                     "volumes": [
                         {"name": "code", "configMap": {"name": "shop-code"}},
                         {"name": "client", "hostPath": {"path": Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("client")}},
-                        {"name": "modules", "hostPath": {"path": npm::modules("cabloyjs")}},
+                        {"name": "modules", "hostPath": {"path": npm::modules("libraries/cabloyjs")}},
                     ]
                 }
             }

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Result;
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::cabloy::BOOT;
 use cabloy_testkit::pod::{Apps, SOON};
 use cabloy_testkit::process::Group;

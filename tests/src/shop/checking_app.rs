@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::switchover::{Commit, Switchover, SwitchoverProgress, SwitchoverState};
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::switchover::{Commit, Switchover, SwitchoverProgress, SwitchoverState};
 use cabloy_testkit::npm;
 use cabloy_testkit::process::{Group, child_command};
 use cabloy_testkit::redis::Redis;
@@ -51,7 +51,7 @@ impl App for CheckingApp {
         let modules = std::env::join_paths(["cabloyjs", "vona"].map(npm::modules))?;
         let mut command = child_command(npm::node(npm::INSTALLED_NODE));
         command
-            .arg(npm::fixture("fixtures").join("switchover/bootstrap.js"))
+            .arg(npm::fixture("apps/fixtures").join("switchover/bootstrap.js"))
             .env("NODE_PATH", modules)
             .env("AUDIT", self.audit.url())
             .envs([("IOREDIS", self.ioredis), ("POD", container.pod)]);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result};
-use cabloy_crds::object_names::BOOT_CONFIG_MAP;
-use cabloy_crds::resource::WorkloadKind;
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::object_names::BOOT_CONFIG_MAP;
 use cabloy_plan::{LiveWorkload, ObservedRevision, WorkloadRef};
 use cabloy_testkit::cache::sha256;
 use jiff::{SignedDuration, Timestamp};

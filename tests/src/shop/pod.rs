@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
 use anyhow::{Context as _, Result};
-use cabloy_crds::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_plan::{AgentPod, items_of};
 use cabloy_testkit::pod::{Agent, Files, Pod};
 use cabloy_testkit::port::free_port;

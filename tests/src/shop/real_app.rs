@@ -1,4 +1,4 @@
-//! A real app of either framework, with the module `shop-release` of `tests/fixtures/shop`.
+//! A real app of either framework, with the module `shop-release` of `tests/apps/fixtures/shop`.
 //!
 //! That module does the same in both frameworks, so each story serves both. A [`Release`] names its schedules. All pods
 //! record their work in one file, and a test makes that work fail or hang through further files.
@@ -399,7 +399,7 @@ fn vona_sources(project: Project, own_config: &Value) -> Result<Sources> {
 
 /// Copies the module into `folder`, with the file `main` as `name`.
 fn add_module(folder: &Path, main: &str, name: &str) -> Result<()> {
-    let fixture = npm::fixture("fixtures/shop");
+    let fixture = npm::fixture("apps/fixtures/shop");
     fs::create_dir_all(folder)?;
     fs::copy(fixture.join("work.cjs"), folder.join("work.cjs"))?;
     fs::copy(fixture.join(main), folder.join(name))?;

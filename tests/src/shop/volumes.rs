@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use cabloy_crds::names::AGENT_FILE;
+use cabloy_model::names::AGENT_FILE;
 use cabloy_plan::items_of;
 use cabloy_testkit::pod::Files;
 use k8s_openapi::api::core::v1::ConfigMap;

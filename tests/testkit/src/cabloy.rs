@@ -1,4 +1,4 @@
-//! Runs a real `CabloyJS` 4 backend (`tests/cabloy-v4`) as processes of this machine.
+//! Runs a real `CabloyJS` 4 backend (`tests/apps/cabloy-v4`) as processes of this machine.
 //!
 //! A [`Project`] is a copy of the app with its npm packages. A [`Pod`] runs the same start script as a container would.
 //! It has its own folder for output.
@@ -30,7 +30,7 @@ use crate::{cache, events, npm, wait};
 pub use crate::events::Event;
 
 /// Folder of the app's sources in `tests`.
-pub const FIXTURE: &str = "cabloy-v4";
+pub const FIXTURE: &str = "apps/cabloy-v4";
 
 /// Name of the app. Its Redis keys and its database contain it.
 pub const APP: &str = "cabloyfx";
@@ -60,7 +60,7 @@ pub struct Project {
 }
 
 impl Project {
-    /// Copies the app from `tests/cabloy-v4`.
+    /// Copies the app from `tests/apps/cabloy-v4`.
     ///
     /// # Panics
     /// The packages cannot be installed, or the folder cannot be created.
@@ -215,7 +215,7 @@ pub fn initialized() -> anyhow::Result<PathBuf> {
     let config = fs::read(npm::fixture(FIXTURE).join("src/backend/config/config.prod.js"))?;
     let key = [mariadb::version()?, lock, config].concat();
     cache::made_once(
-        &format!("{FIXTURE}-data-{}", &cache::sha256(&key)[..16]),
+        &format!("cabloy-v4-data-{}", &cache::sha256(&key)[..16]),
         |folder| {
             let database = MariaDb::start();
             database.create(APP);

@@ -22,7 +22,7 @@ const PACKAGES_PER_LINE: u32 = 100;
 /// # Errors
 /// The collector does not build.
 pub fn collector() -> anyhow::Result<PathBuf> {
-    let dir = checkout().join("tests/otlp");
+    let dir = checkout().join("tests/tools/otlp");
     let module = GoModule {
         name: "otlp",
         dir: &dir,

@@ -16,7 +16,7 @@ use crate::skip::Unavailable;
 #[must_use]
 pub fn fixture(name: &str) -> PathBuf {
     match std::env::var_os("CABLOY_V4_PROJECT") {
-        // A copy of that app with newer packages, from `tests/cabloy-v4/new-project.sh`.
+        // A copy of that app with newer packages, from `tests/apps/cabloy-v4/new-project.sh`.
         Some(project) if name == crate::cabloy::FIXTURE => project.into(),
         _ => cache::checkout().join("tests").join(name),
     }
@@ -75,7 +75,7 @@ pub fn available() -> Result<(), Unavailable> {
 /// Name of the Node.js that this machine has, for [`node`].
 pub const INSTALLED_NODE: &str = "installed";
 
-/// Returns the path of [`INSTALLED_NODE`], of `node24` in `tests/preload`, or of a version in `tests/node-versions`.
+/// Returns the path of [`INSTALLED_NODE`], of `node24` in `tests/preload`, or of a version in `tests/libraries/node-versions`.
 ///
 /// # Panics
 /// Node.js is missing, or the versions cannot be installed.
@@ -92,7 +92,7 @@ pub fn node(version: &str) -> PathBuf {
     let fixture = match version {
         INSTALLED_NODE => return INSTALLED.clone(),
         "node24" => "preload",
-        _ => "node-versions",
+        _ => "libraries/node-versions",
     };
     modules(fixture).join(version).join("bin/node")
 }

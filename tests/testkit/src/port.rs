@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::{env, io};
 
-use cabloy_crds::names::{AGENT_CONTAINER, AGENT_PORT};
+use cabloy_model::names::{AGENT_CONTAINER, AGENT_PORT};
 use serde_json::{Value, json};
 
 /// The system assigns ports from 32768 on. Kubernetes uses ports from 30000 on for services.

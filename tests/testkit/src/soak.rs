@@ -15,7 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use cabloy_crds::agent_status::ScheduleStatus;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! The real Vona app in `tests/vona`. [`full_app`] runs it.
+//! The real Vona app in `tests/apps/vona`. [`full_app`] runs it.
 
 pub mod full_app;
 
@@ -8,7 +8,7 @@ use crate::npm;
 use crate::skip::Unavailable;
 
 /// Folder of the app's sources in `tests`.
-const FIXTURE: &str = "vona";
+const FIXTURE: &str = "apps/vona";
 
 /// Name of the app, which its Redis keys contain.
 pub const APP: &str = "shop";

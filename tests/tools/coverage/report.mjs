@@ -1,5 +1,5 @@
 // Turns LLVM's report of each crate into a list of the code that no unit test reaches. It runs in the root of the
-// checkout: `node tests/coverage/report.mjs redlock engine`.
+// checkout: `node tests/tools/coverage/report.mjs redlock engine`.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 
@@ -15,7 +15,7 @@ for (const crate of process.argv.slice(2)) {
   for (const file of files) {
     const path = relative('.', file.filename);
     // The tests of another crate must not count, so neither does its code.
-    if (!path.startsWith(`${crate}/src/`) || TEST_FILE.test(path)) continue;
+    if (!`/${path}`.includes(`/${crate}/src/`) || TEST_FILE.test(path)) continue;
     const found = gapsOf(file, readFileSync(path, 'utf8'));
     conditions += found.conditions;
     taken += found.taken;

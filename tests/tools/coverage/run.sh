@@ -1,7 +1,7 @@
 #!/bin/sh
-# Lists the conditions and lines of crates that their own unit tests never reach: `tests/coverage/run.sh redlock engine`.
+# Lists the conditions and lines of crates that their own unit tests never reach: `tests/tools/coverage/run.sh redlock engine`.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 
 # LLVM's tools must have the major version that `rustc --version --verbose` prints.
 version=0.8.5
@@ -22,4 +22,4 @@ for crate; do
     cargo llvm-cov --locked --package "cabloy-$crate" --lib --branch --json \
         --output-path "target/coverage/$crate.json" -- --quiet
 done
-node tests/coverage/report.mjs "$@"
+node tests/tools/coverage/report.mjs "$@"

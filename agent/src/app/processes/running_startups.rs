@@ -3,8 +3,11 @@
 //! The frameworks migrate the database at boot, and answer no health check meanwhile. That can take minutes, in which
 //! nobody should restart the pod. So the status names the startup instead of the failed check.
 
-use cabloy_crds::agent_status::{AgentStatus, Problem};
-use cabloy_crds::{foreign_text::ForeignText, one_line::one_line, problem::ProblemKind};
+use cabloy_model::{
+    problem::ProblemKind,
+    reports::{agent_problem::Problem, agent_status::AgentStatus},
+    syntax::{foreign_text::ForeignText, one_line::one_line},
+};
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
@@ -171,7 +174,7 @@ mod tests {
 
     #[test]
     fn an_app_has_booted_when_it_answers_and_its_startups_have_finished() {
-        use cabloy_crds::agent_status::BootState::{Done, Failed, Starting};
+        use cabloy_model::reports::agent_status::BootState::{Done, Failed, Starting};
 
         let started = [json!({"started": true})];
         let starts = [json!({"started": false})];

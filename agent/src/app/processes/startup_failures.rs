@@ -5,9 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::{agent_status::BootState, foreign_text::ForeignText, one_line::one_line};
+use cabloy_model::{
+    message,
+    message::Message,
+    reports::agent_status::BootState,
+    syntax::{foreign_text::ForeignText, one_line::one_line},
+};
 use serde::{Deserialize, Serialize};
 
 use super::Processes;

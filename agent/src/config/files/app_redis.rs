@@ -8,16 +8,18 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use cabloy_crds::adoption::KeptClient;
-use cabloy_crds::agent_config::{AgentFile, BootFile, RedisClient, RoleFile, Target};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{
+use cabloy_model::adoption::KeptClient;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::files::agent_config::{AgentFile, BootFile};
+use cabloy_model::names::{
     BOOT_FILE, BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE, WORKER_ROLE,
 };
-use cabloy_crds::object_names::INJECTED_FIELDS;
-use cabloy_crds::redis_edit::{RoleConnection, named_paths, secret_name};
-use cabloy_crds::switchover::{Location, NamedClients, Switchover, SwitchoverState};
+use cabloy_model::object_names::INJECTED_FIELDS;
+use cabloy_model::redis_client::{RedisClient, RoleFile};
+use cabloy_model::redis_edit::{RoleConnection, named_paths, secret_name};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::switchover::{Location, NamedClients, Switchover, SwitchoverState};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 

@@ -5,8 +5,8 @@
 
 use super::{InvalidConfig, problem};
 use crate::log::OrLog as _;
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE, role_file};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::names::{AGENT_FILE, LEADER_FILE, role_file};
+use cabloy_model::problem::ProblemKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::DirEntry;
 use std::io;

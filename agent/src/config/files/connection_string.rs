@@ -4,9 +4,9 @@
 //! Status, metrics and logs show the host. So a URL is taken apart, and any other text that is no host name is rejected
 //! by a message that does not quote it.
 
-use cabloy_crds::agent_config::{ClientEndpoint, Endpoint, HostPort, OrFile, SecretFile};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::{ClientEndpoint, Endpoint, HostPort, OrFile, SecretFile};
+use cabloy_model::reports::agent_problem::Problem;
 use redis::{ConnectionAddr, IntoConnectionInfo as _};
 use secrecy::{ExposeSecret as _, SecretString};
 

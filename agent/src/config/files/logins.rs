@@ -4,8 +4,8 @@
 //! login at once would lose the election, and nobody could report the cause. So the agent reads the Secrets of a client
 //! once, and keeps the result until `reload::secret_changes` accepts another one.
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::agent_status::Problem;
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::reports::agent_problem::Problem;
 use parking_lot::Mutex;
 
 use super::redis_server::read_server;

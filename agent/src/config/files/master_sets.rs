@@ -8,11 +8,12 @@ use super::problem;
 use super::redis_server::{read_server, without_secrets};
 use crate::log::{OrLog as _, log_ignored};
 use crate::masters::Masters;
-use cabloy_crds::agent_config::{AgentFile, RedisClient};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::names::AGENT_FILE;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::reports::agent_problem::Problem;
 use cabloy_redlock::node_sets::Epoch;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,12 +76,13 @@ pub(super) fn master_sets(
             field,
         }];
     }
-    let listed = |(index, set): (usize, &cabloy_crds::agent_config::MasterSet)| ListedMasters {
-        epoch: set.epoch,
-        clients: set.masters.clone(),
-        file: AGENT_FILE.to_owned(),
-        field: format!("election.sets[{index}].masters"),
-    };
+    let listed =
+        |(index, set): (usize, &cabloy_model::files::agent_config::MasterSet)| ListedMasters {
+            epoch: set.epoch,
+            clients: set.masters.clone(),
+            file: AGENT_FILE.to_owned(),
+            field: format!("election.sets[{index}].masters"),
+        };
     file.election.sets.iter().enumerate().map(listed).collect()
 }
 

@@ -8,10 +8,10 @@ use super::problem;
 use super::secret_file::{is_padded, read_secret};
 use crate::redis::Server;
 use crate::redis::tls::{Certificates, Tls};
-use cabloy_crds::agent_config::{ClientEndpoint, Endpoint, HostPort, RedisClient, TlsFiles};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::names::role_file;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::names::role_file;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::{ClientEndpoint, Endpoint, HostPort, RedisClient, TlsFiles};
+use cabloy_model::reports::agent_problem::Problem;
 
 /// Returns the server of a client with its secrets. `field` names the client in problems.
 pub(crate) fn read_server(client: &RedisClient, field: &str) -> Result<Server, Problem> {

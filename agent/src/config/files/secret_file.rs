@@ -3,9 +3,9 @@
 //! If the file is missing or empty, the problem names the field that needs it. It never quotes the content.
 
 use super::problem;
-use cabloy_crds::agent_config::SecretFile;
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::SecretFile;
+use cabloy_model::reports::agent_problem::Problem;
 use secrecy::SecretString;
 
 /// Returns whether [`read_secret`] removes white space from the file.

@@ -5,15 +5,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{
-    AgentFile, HttpTarget, LeaderFile, Retry, RunHistory, Startup, Target,
+use cabloy_model::{
+    enums::{Gate, Method, StartupRun},
+    files::{
+        agent_config::{
+            AgentFile, LeaderFile, Startup,
+            history::RunHistory,
+            target::{HttpTarget, Target},
+        },
+        format,
+    },
+    names::{AGENT_FILE, LEADER_FILE},
+    problem::ProblemKind,
+    reports::agent_problem::Problem,
+    retry::Retry,
+    syntax::digest,
+    task_id::TaskId,
 };
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::{Gate, Method, StartupRun};
-use cabloy_crds::names::{AGENT_FILE, LEADER_FILE};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::{digest, format};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 

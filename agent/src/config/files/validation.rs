@@ -6,11 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{
-    AgentFile, Header, Notifications, Retry, Schedule, Target, is_manual_id,
-};
-use cabloy_crds::task_id::TaskId;
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::files::agent_config::notifications::Notifications;
+use cabloy_model::files::agent_config::target::{Header, Target};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::request::is_manual_id;
+use cabloy_model::retry::Retry;
+use cabloy_model::task_id::TaskId;
 
 /// Minimum lease. The safety margins would take most of a shorter one.
 const MIN_TTL_MS: u64 = 500;
@@ -66,7 +68,8 @@ fn check_settings(file: &AgentFile, errors: &mut Errors) {
         "app",
         check_headers(".headers", &file.app.headers),
     );
-    let too_many = file.history.runs > cabloy_crds::agent_config::RunHistory::MAX_RUNS;
+    let too_many =
+        file.history.runs > cabloy_model::files::agent_config::history::RunHistory::MAX_RUNS;
     errors.add(
         &Part::History,
         "history",

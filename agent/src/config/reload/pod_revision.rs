@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::enums::StartupRun;
 use cabloy_engine::startup::{RuntimeEnvironment, assume_revision};
+use cabloy_model::enums::StartupRun;
 use tokio::time::Instant;
 
 use crate::config::files::LoadedConfig;

@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::switchover::DEAD_AFTER;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::switchover::DEAD_AFTER;
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use jiff::Timestamp;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::ScheduleStatus;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use cabloy_redlock::ErrorKind;
 use tokio::time::{Instant, timeout};
 

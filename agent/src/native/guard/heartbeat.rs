@@ -10,8 +10,8 @@ mod announcer;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_config::{Guard as GuardConfig, StartupFlags};
 use cabloy_engine::startup::{RuntimeEnvironment, is_outdated};
+use cabloy_model::files::agent_config::{Guard as GuardConfig, StartupFlags};
 use redis::{AsyncCommands as _, RedisResult};
 use tokio::sync::watch;
 use tokio::time::sleep;

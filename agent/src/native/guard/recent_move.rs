@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::role_move::{MovedData, RoleMove};
+use cabloy_model::role_move::{MovedData, RoleMove};
 use jiff::Timestamp;
 use tokio::time::Instant;
 

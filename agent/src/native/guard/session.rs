@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::History;
-use cabloy_crds::agent_status::{GuardStatus, RestoredScheduleStatus};
+use cabloy_model::files::agent_config::History;
+use cabloy_model::reports::agent_status::{GuardStatus, RestoredScheduleStatus};
 use jiff::Timestamp;
 use prometheus_client::metrics::counter::Counter;
 use redis::RedisResult;

@@ -2,7 +2,7 @@
 //!
 //! `CabloyJS` sets a flag before the startup runs. The flag stays if the startup fails or its process dies, and the
 //! next app to start then skips the startup. This module decides when flags are removed.
-//! `plan/src/validate/guard/startup_flags.rs` says which keys they are.
+//! `crates/plan/src/validate/guard/startup_flags.rs` says which keys they are.
 //!
 //! So the agent removes flags while an app is down: those of another revision and, in Vona, those of a failed start.
 //! The preload handles failed starts for each startup separately (`preload/debounce.cjs`), but in Vona only if it has
@@ -10,9 +10,9 @@
 
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::{AppFailure, AppStatus};
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{CACHE_ROLE, WORKER_ROLE};
+use cabloy_model::enums::Framework;
+use cabloy_model::names::{CACHE_ROLE, WORKER_ROLE};
+use cabloy_model::reports::agent_status::{AppFailure, AppStatus};
 use redis::RedisResult;
 
 use crate::bullmq::scan::Scan;

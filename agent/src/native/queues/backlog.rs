@@ -7,9 +7,9 @@ pub(super) mod stuck_and_failing;
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::{DEFAULT_TENANT, FrameworkKeys, split_tenant};
-use cabloy_crds::queue_report::{QueueCounts, QueueLimit};
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::{DEFAULT_TENANT, FrameworkKeys, split_tenant};
+use cabloy_model::reports::queue_report::{QueueCounts, QueueLimit};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::{DEFAULT_TENANT, FrameworkKeys, NO_TENANT, with_tenant};
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::{DEFAULT_TENANT, FrameworkKeys, NO_TENANT, with_tenant};
 
 use super::backlog::split_name;
 

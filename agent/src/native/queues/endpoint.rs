@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::queue_report::{Keyspace, QueueCounts, QueueReport};
+use cabloy_model::reports::queue_report::{Keyspace, QueueCounts, QueueReport};
 use http::StatusCode;
 use jiff::Timestamp;
 use parking_lot::Mutex;

@@ -6,8 +6,8 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::job_pattern::JobPattern;
+use cabloy_model::syntax::foreign_text::ForeignText;
+use cabloy_model::syntax::job_pattern::JobPattern;
 use redis::{RedisResult, Script};
 use tokio::sync::Semaphore;
 

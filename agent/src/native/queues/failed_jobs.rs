@@ -9,12 +9,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::job_causes::{Causes, SAMPLE_SIZE, sample_ranks};
-use cabloy_crds::job_pattern::JobPattern;
-use cabloy_crds::job_report::Job;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{Cursor, FailedJobs};
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::job_causes::{Causes, SAMPLE_SIZE, sample_ranks};
+use cabloy_model::reports::job_report::Job;
+use cabloy_model::reports::queue_report::{Cursor, FailedJobs};
+use cabloy_model::syntax::foreign_text::ForeignText;
+use cabloy_model::syntax::job_pattern::JobPattern;
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use parking_lot::Mutex;

@@ -6,9 +6,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{JobData, MAX_JOB_DATA};
+use cabloy_model::enums::Framework;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::queue_report::{JobData, MAX_JOB_DATA};
 use futures::StreamExt as _;
 use redis::Script;
 use serde::de::{DeserializeOwned, IgnoredAny};

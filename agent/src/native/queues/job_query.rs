@@ -2,9 +2,9 @@
 
 use std::str::FromStr;
 
-use cabloy_crds::job_pattern::PatternError;
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::Cursor;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::queue_report::Cursor;
+use cabloy_model::syntax::job_pattern::PatternError;
 
 /// Jobs that a client asks for.
 #[derive(Debug, Default)]

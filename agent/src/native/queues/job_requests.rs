@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::job_request::{JobAction, JobReceipt, JobRequest};
+use cabloy_model::enums::Framework;
+use cabloy_model::job_request::{JobAction, JobReceipt, JobRequest};
 use jiff::Timestamp;
 use redis::{AsyncCommands as _, RedisResult, Script};
 

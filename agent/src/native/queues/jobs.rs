@@ -5,10 +5,10 @@
 
 use std::sync::LazyLock;
 
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{JobDetails, JobFailure, MAX_STACK};
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::job_report::{Job, JobState, Jobs};
+use cabloy_model::reports::queue_report::{JobDetails, JobFailure, MAX_STACK};
+use cabloy_model::syntax::foreign_text::ForeignText;
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use redis::{RedisError, RedisResult, Script};

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::queue_lock;
-use cabloy_crds::names::REDLOCK_ROLE;
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::queue_lock;
+use cabloy_model::names::REDLOCK_ROLE;
 
 use super::backlog::Queue;
 use crate::config::files::LoadedConfig;

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::{Guard, History, Queues};
-use cabloy_crds::enums::Framework;
-use cabloy_crds::role_move::MovedData;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::{Guard, History, Queues};
+use cabloy_model::role_move::MovedData;
 use redis::{AsyncCommands as _, Pipeline, RedisError};
 
 use super::CountError;

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::job_request::JobReceipt;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{QueueCounts, QueueReport, StallingJob};
+use cabloy_model::job_request::JobReceipt;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::queue_report::{QueueCounts, QueueReport, StallingJob};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 

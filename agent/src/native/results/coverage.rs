@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::{Problem, ScheduleStatus};
-use cabloy_crds::native_requests::{ALL_NATIVE, suspends};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::native_requests::{ALL_NATIVE, suspends};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 
 use super::{MAX_SCHEDULES, PollContext};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use redis::{AsyncCommands as _, RedisResult};

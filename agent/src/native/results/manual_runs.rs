@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
 use redis::RedisResult;
 
 use super::jobs::manual_id;

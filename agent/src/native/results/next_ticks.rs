@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_status::NativeTimetable;
-use cabloy_crds::task_id::native_name;
+use cabloy_model::reports::agent_status::NativeTimetable;
+use cabloy_model::task_id::native_name;
 use jiff::Timestamp;
 
 use super::schedule_state::{NativeJob, Observed};

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::role_move::{MovedData, Ownership};
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::role_move::{MovedData, Ownership};
 use jiff::Timestamp;
 use redis::{AsyncCommands as _, RedisError, RedisResult};
 use tokio::time::Instant;

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::DelayedTick;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::DelayedTick;
 use jiff::Timestamp;
 
 use super::next_ticks::{NextJob, TenantQueue, time};

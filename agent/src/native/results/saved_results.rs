@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::task_id::is_native;
+use cabloy_model::task_id::is_native;
 use jiff::Timestamp;
 use redis::RedisResult;
 use serde_json::json;

@@ -7,14 +7,14 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_status::{
-    DelayedTick, FinishedRun, MAX_RESULTS, NativeTimetable, RequestReport, RunStatus,
-    ScheduleStatus, Verdict,
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::reports::agent_status::{
+    DelayedTick, MAX_RESULTS, NativeTimetable, RequestReport, RunStatus, ScheduleStatus,
 };
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::history::Row;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
+use cabloy_model::reports::history::Row;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 

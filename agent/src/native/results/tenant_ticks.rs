@@ -3,7 +3,7 @@
 //! A tenant may have got the schedule after the tick. And Vona starts the interval of `every` separately for each
 //! tenant, so their ticks may lie hours apart.
 
-use cabloy_crds::agent_status::NativeTimetable;
+use cabloy_model::reports::agent_status::NativeTimetable;
 use jiff::{SignedDuration, Timestamp};
 
 /// Maximum distance between the ticks of two tenants in one run.

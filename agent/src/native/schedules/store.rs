@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::Guard;
-use cabloy_crds::agent_status::RestoredScheduleStatus;
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::Guard;
+use cabloy_model::reports::agent_status::RestoredScheduleStatus;
 use futures::TryStreamExt as _;
 use parking_lot::Mutex;
 use redis::AsyncCommands as _;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::CommandsFile;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::message::Message;
-use cabloy_crds::task_id::TaskId;
 use cabloy_engine::runs::{
     COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind, UNREADABLE_RESULT,
     missing_route::NOT_IN_THIS_VERSION,
 };
+use cabloy_model::files::agent_config::commands::CommandsFile;
+use cabloy_model::message::Message;
+use cabloy_model::syntax::foreign_text::ForeignText;
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 

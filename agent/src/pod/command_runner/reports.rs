@@ -2,10 +2,10 @@
 //!
 //! Each report has a connection of its own. So a process whose event loop is blocked can send one.
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::command_slots::CommandSlots;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use serde::Deserialize;
 
 use crate::app::node_options::NodeOptions;

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, LazyLock};
 
-use cabloy_crds::agent_config::{AgentFile, Installation, RunHistory};
-use cabloy_crds::history::Row;
-use cabloy_crds::names::KEY_PREFIX;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::history::RunHistory;
+use cabloy_model::files::agent_config::installation::Installation;
+use cabloy_model::names::KEY_PREFIX;
+use cabloy_model::reports::history::Row;
+use cabloy_model::task_id::TaskId;
 use cabloy_redlock::ErrorKind;
 use cabloy_redlock::node_sets::Epoch;
 use jiff::Timestamp;

@@ -1,6 +1,6 @@
 //! Decides which rows a master keeps. The history must not take the memory that the ledger and the app need.
 
-use cabloy_crds::agent_config::RunHistory;
+use cabloy_model::files::agent_config::history::RunHistory;
 use jiff::Timestamp;
 
 /// Length of a minimal list. A list shrinks to it if memory is short, and grows only to it if memory is unknown. With

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-use cabloy_crds::activity::{Lane, MAX_ROWS, Query, SLOTS};
+use cabloy_model::reports::activity::{Lane, MAX_ROWS, Query, SLOTS};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use redis::Script;

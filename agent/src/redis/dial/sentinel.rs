@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::HostPort;
+use cabloy_model::redis_client::HostPort;
 use cabloy_redlock::ErrorKind;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;

@@ -4,8 +4,8 @@
 //! addresses need different fixes. So [`server_error`] repeats the login with single commands. The server's text can
 //! quote the password, so it leaves this module only after a check for that.
 
-use cabloy_crds::agent_config::HostPort;
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::redis_client::HostPort;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use redis::aio::{ConnectionLike, MultiplexedConnection};
 use redis::{Cmd, RedisConnectionInfo, RedisError};
 

@@ -7,13 +7,14 @@ mod heartbeat_receiver;
 
 use std::path::Path;
 
-use cabloy_crds::agent_config::{Notifications, Receiver};
-use cabloy_crds::agent_status::{Problem, ReceiverStatus};
-use cabloy_crds::enums::ReceiverType;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
 use cabloy_engine::alerts::{Problems, SeenProblems};
 use cabloy_engine::record_id::RecordId;
+use cabloy_model::enums::ReceiverType;
+use cabloy_model::files::agent_config::notifications::{Notifications, Receiver};
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::ReceiverStatus;
 use cabloy_redlock::record::Data;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 //! Each service has its own body, its own signature, and its own way to refuse a message. This module does no I/O.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cabloy_crds::enums::ReceiverType;
+use cabloy_model::enums::ReceiverType;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use http::StatusCode;
 use jiff::Timestamp;
@@ -133,7 +133,7 @@ pub(super) fn message(
         let previous = previous.unwrap_or_default().to_string();
         let id = format!(
             "msg_{}",
-            cabloy_crds::digest::hex(&[previous.as_bytes(), body.as_bytes()], 32)
+            cabloy_model::syntax::digest::hex(&[previous.as_bytes(), body.as_bytes()], 32)
         );
         message.headers = SigningKeys::parse(key)?.headers(&id, now, body.as_bytes());
     }

@@ -2,8 +2,9 @@
 //!
 //! Some services take mentions as fields of the body, and others as markup in the text. This module does no I/O.
 
-use cabloy_crds::{enums::ReceiverType, schedule_state::Health};
+use cabloy_diagnosis::schedule_state::Health;
 use cabloy_engine::alerts::{AlertEntry, State};
+use cabloy_model::enums::ReceiverType;
 use serde_json::{Value, json};
 
 /// Adds `people` to the body of a message, unless it has only greetings and recoveries.

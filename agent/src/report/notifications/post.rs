@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cabloy_crds::agent_config::Receiver;
-use cabloy_crds::digest;
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::files::agent_config::notifications::Receiver;
+use cabloy_model::syntax::digest;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, header};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use secrecy::{ExposeSecret as _, SecretString};
@@ -57,7 +57,7 @@ impl Destination {
                 .map_err(|kind| PostError::Files(format!("{name}.{part} cannot be read: {kind}")))
         };
         let url = read("url")?.ok_or_else(|| {
-            let is_mounted_secret = dir == Path::new(cabloy_crds::names::NOTIFY_DIR);
+            let is_mounted_secret = dir == Path::new(cabloy_model::names::NOTIFY_DIR);
             let place = match secret {
                 Some(secret) if is_mounted_secret => format!("Secret {secret} has no key"),
                 _ => format!("folder {} has no file", dir.display()),

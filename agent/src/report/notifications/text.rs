@@ -5,14 +5,14 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::cron;
-use cabloy_crds::enums::Language;
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::page::Page;
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
-use cabloy_crds::texts::{EN, Texts, ZH, fill};
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::{Evaluated, ScheduleView};
+use cabloy_diagnosis::texts::{EN, Texts, ZH, fill};
+use cabloy_model::enums::Language;
+use cabloy_model::page::Page;
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::syntax::cron;
+use cabloy_model::syntax::one_line::one_line;
 use jiff::Timestamp;
 
 use cabloy_engine::alerts::{AlertEntry, Kind, State};

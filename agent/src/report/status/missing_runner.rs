@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Target};
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
-use cabloy_crds::message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
+use cabloy_model::task_id::TaskId;
 
 use super::problems::problem;
 use crate::pod::command_runner::MissingRunner;

@@ -6,15 +6,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{AppFailure, AppStatus, Problem, StartupState, StartupStatus};
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::names::AGENT_FILE;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::describe_slow_startup;
-use cabloy_crds::task_id::TaskId;
+use cabloy_diagnosis::schedule_state::slow_runs::describe_slow_startup;
 use cabloy_engine::startup::StartupPlan;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::names::AGENT_FILE;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{AppFailure, AppStatus, StartupState, StartupStatus};
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 
 use crate::app::user_headers;

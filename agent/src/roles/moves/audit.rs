@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::DEFAULT_CONNECTION;
-use cabloy_crds::role_move::MovedData;
+use cabloy_model::enums::Framework;
+use cabloy_model::names::DEFAULT_CONNECTION;
+use cabloy_model::role_move::MovedData;
 
 use super::Mover;
 use crate::bullmq::scan::Scan;

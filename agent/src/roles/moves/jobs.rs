@@ -7,8 +7,8 @@
 
 mod duplicate_ids;
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
+use cabloy_model::redis_client::RedisClient;
 use tokio::time::Instant;
 
 use super::audit::Subject;

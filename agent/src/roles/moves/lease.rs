@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::role_move::{MovedData, RoleMoveProgress};
+use cabloy_model::role_move::{MovedData, RoleMoveProgress};
 use futures::TryStreamExt as _;
 use futures::stream::BoxStream;
 use tokio::time::Instant;

@@ -11,8 +11,8 @@
 //! of the other one. The list also serves when those roles meet again. But a key may then be gone because a person has
 //! tidied up, so its deletion counts only if it would expire anyway.
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::AgentFile;
 
 use super::Mover;
 use crate::roles::transfer::keys::{Keys, has_prefix};

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::role_move::{Doubt, Ownership};
+use cabloy_model::enums::Framework;
+use cabloy_model::role_move::{Doubt, Ownership};
 use redis::FromRedisValue;
 use tokio::time::sleep;
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::role_move::{RoleMove, RoleMoveProgress};
+use cabloy_model::role_move::{RoleMove, RoleMoveProgress};
 use parking_lot::Mutex;
 
 /// Progress by role and ID. It may still have moves that are no longer in the configuration.

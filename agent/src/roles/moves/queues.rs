@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::enums::Framework;
+use cabloy_model::enums::Framework;
 use futures::future::try_join_all;
 
 use super::Mover;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cabloy_crds::redis_load::{OTHER, RedisLoad, UNKNOWN};
+use cabloy_model::reports::redis_load::{OTHER, RedisLoad, UNKNOWN};
 use redis::RedisResult;
 
 use super::servers::Reading;

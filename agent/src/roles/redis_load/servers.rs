@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::RedisClient;
-use cabloy_crds::names::{DEFAULT_CONNECTION, REDLOCK_ROLE};
-use cabloy_crds::redis_load::{RedisLoad, ServerLoad};
+use cabloy_model::names::{DEFAULT_CONNECTION, REDLOCK_ROLE};
+use cabloy_model::redis_client::RedisClient;
+use cabloy_model::reports::redis_load::{RedisLoad, ServerLoad};
 use cabloy_redlock::ErrorKind;
 use futures::future::join_all;
 use redis::InfoDict;

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use cabloy_crds::redis_load::percent;
+use cabloy_model::reports::redis_load::percent;
 
 /// Longest time over which a rate is known.
 pub(super) const WINDOW: Duration = Duration::from_mins(10);

@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::{QUEUE_ROLE, REDLOCK_ROLE};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::QueueCounts;
-use cabloy_crds::redis_load::{AdvisedEdit, OTHER, ServerLoad, UNKNOWN, percent};
-use cabloy_crds::role_contents::RoleContents;
+use cabloy_model::enums::Framework;
+use cabloy_model::names::{QUEUE_ROLE, REDLOCK_ROLE};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::queue_report::QueueCounts;
+use cabloy_model::reports::redis_load::{AdvisedEdit, OTHER, ServerLoad, UNKNOWN, percent};
+use cabloy_model::role_contents::RoleContents;
 
 use super::trend::{Counters, Rate, Trend, WINDOW};
 use crate::config::files::LoadedConfig;

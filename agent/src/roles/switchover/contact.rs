@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::switchover::{
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::switchover::{
     DEAD_AFTER, Location, Outage, OutageCause, Switchover, describe_refusal, refusal_timeout,
 };
 use cabloy_redlock::ErrorKind;

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::switchover::{Commit, Switchover};
+use cabloy_model::switchover::{Commit, Switchover};
 use tokio::time::Instant;
 
 use super::lineage::{Lineage, Origin};

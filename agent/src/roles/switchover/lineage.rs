@@ -2,7 +2,7 @@
 //!
 //! It compares the [`LineageMarker`]s of both servers, for each prefix that a switchover copies.
 
-use cabloy_crds::switchover::Switchover;
+use cabloy_model::switchover::Switchover;
 
 use super::register;
 use crate::roles::transfer::lineage_marker::{LineageMarker, Presence};

@@ -6,8 +6,8 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use cabloy_crds::role_move::Doubt;
-use cabloy_crds::switchover::{Delay, Stage, Switchover};
+use cabloy_model::role_move::Doubt;
+use cabloy_model::switchover::{Delay, Stage, Switchover};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 

@@ -4,9 +4,9 @@
 //! `keyPrefix`, or add a client. So each process reports the prefixes of all clients in its configuration, and those
 //! are copied too.
 
-use cabloy_crds::framework_keys::bull_prefix;
-use cabloy_crds::names::KEY_PREFIX;
-use cabloy_crds::switchover::Switchover;
+use cabloy_model::framework_keys::bull_prefix;
+use cabloy_model::names::KEY_PREFIX;
+use cabloy_model::switchover::Switchover;
 
 use super::register::ReportedPrefix;
 use crate::roles::transfer::keys::printable;

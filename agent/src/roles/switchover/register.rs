@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::switchover::{Commit, Delay, Switchover};
+use cabloy_model::switchover::{Commit, Delay, Switchover};
 use redis::{Cmd, ToRedisArgs};
 use serde::{Deserialize, Serialize};
 use serde_json::json;

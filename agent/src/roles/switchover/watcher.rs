@@ -2,7 +2,7 @@
 //!
 //! It also carries out a withdrawal. Any agent may do that, so a withdrawal does not wait for the mover.
 
-use cabloy_crds::switchover::{Stage, Switchover, SwitchoverProgress};
+use cabloy_model::switchover::{Stage, Switchover, SwitchoverProgress};
 use tokio::sync::watch;
 use tokio::time::timeout;
 

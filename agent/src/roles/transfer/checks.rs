@@ -3,7 +3,7 @@
 //! A move takes jobs out of their queues before the new server has them. A missing permission or a full server would
 //! strand them there, so the move finds such problems first, and names the fix.
 
-use cabloy_crds::names::QUEUE_ROLE;
+use cabloy_model::names::QUEUE_ROLE;
 use cabloy_redlock::ErrorKind;
 use redis::{RedisResult, Value};
 

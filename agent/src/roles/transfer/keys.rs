@@ -1,6 +1,6 @@
 //! Lists the app's keys on a server. Agents keep their own state under the same prefixes.
 
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::syntax::foreign_text::ForeignText;
 
 use super::AGENT_INFIX;
 use super::server::{Error, OpenServer};

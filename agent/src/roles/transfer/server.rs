@@ -2,8 +2,8 @@
 //!
 //! A person who reads why a move is stuck must know which server to fix. So each error gets the server's address.
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::role_move::Doubt;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::role_move::Doubt;
 use cabloy_redlock::ErrorKind;
 use redis::{Cmd, FromRedisValue, Pipeline, RedisError, RedisResult, ToRedisArgs};
 

@@ -7,10 +7,10 @@ mod interrupted_or_outdated;
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::Cancel;
 use cabloy_engine::core::{CallRequest, Success};
 use cabloy_engine::runs::missing_route::NOT_IN_THIS_VERSION;
 use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, Run, elapsed};
+use cabloy_model::request::Cancel;
 use jiff::Timestamp;
 use tokio::sync::mpsc::error::SendError;
 use tokio_util::sync::CancellationToken;

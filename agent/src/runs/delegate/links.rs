@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::names::KEY_PREFIX;
 use cabloy_engine::any_pod::{Envelope, Message};
+use cabloy_model::names::KEY_PREFIX;
 use cabloy_redlock::ErrorKind;
 use futures::StreamExt as _;
 use tokio::sync::{broadcast, mpsc};

@@ -3,9 +3,10 @@
 //! From outside, all causes look the same: the pod does not become ready. The gate wakes each second while it polls the
 //! ledger, so the log gets a line only when the reason changes.
 
-use cabloy_crds::agent_status::{Problem, StartupState};
 use cabloy_engine::gate::StartupGate;
 use cabloy_engine::startup::StartupPlan;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::StartupState;
 use tokio::sync::watch;
 
 use crate::pod::Pod;

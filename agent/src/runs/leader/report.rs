@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{FinishedRun, Verdict};
 use cabloy_engine::core::EngineUpdate;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
 use jiff::Timestamp;
 
 use super::log_limit::{LogLimit, Omitted};

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::core::{Action, Core, EngineUpdate};
+use cabloy_model::files::agent_config::AgentFile;
 
 /// Logs one line for each schedule that has skipped ticks in these actions.
 pub(super) fn explain(actions: &[Action], core: &Core, file: &AgentFile) {

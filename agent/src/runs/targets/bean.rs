@@ -2,10 +2,10 @@
 //!
 //! A bean has no route of its own. The integration module adds one route for all beans, and the body names the bean.
 
-use cabloy_crds::agent_config::{BeanTarget, HttpTarget};
-use cabloy_crds::enums::Method;
 use cabloy_engine::runs::missing_route::NOT_IN_THIS_VERSION;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_model::enums::Method;
+use cabloy_model::files::agent_config::target::{BeanTarget, HttpTarget};
 use serde_json::json;
 
 use crate::app::{CallResult, outcome_now};
@@ -60,8 +60,8 @@ pub fn explain_missing_module(called: CallResult, target: &BeanTarget) -> CallRe
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_config::Tenants;
-    use cabloy_crds::enums::TenantSet;
+    use cabloy_model::enums::TenantSet;
+    use cabloy_model::files::agent_config::target::Tenants;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 //! The app's own subscribers read it, so it must look exactly like one that the app sends. Each framework has its own
 //! format.
 
-use cabloy_crds::agent_config::BroadcastTarget;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::json_text::JsonText;
+use cabloy_model::enums::Framework;
+use cabloy_model::files::agent_config::target::BroadcastTarget;
+use cabloy_model::syntax::json_text::JsonText;
 use serde::Serialize;
 
 use crate::bullmq::add_job::DbInfo;

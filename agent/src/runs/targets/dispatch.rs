@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_config::{BroadcastTarget, HttpTarget, QueueTarget, Target};
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_model::files::agent_config::target::{BroadcastTarget, HttpTarget, QueueTarget, Target};
 use cabloy_redlock::ErrorKind;
 use jiff::Timestamp;
 use parking_lot::Mutex;

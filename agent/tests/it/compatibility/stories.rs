@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use cabloy_crds::history::{Row, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::history::Row;
 use cabloy_testkit::cabloy::BOOT;
 use cabloy_testkit::vona::full_app;
 use cabloy_testkit::wait::try_until;

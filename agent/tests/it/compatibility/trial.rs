@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::{AgentStatus, Verdict};
-use cabloy_crds::problem::{ProblemKind, Severity};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::problem::{ProblemKind, Severity};
+use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::wait::try_until;
 use serde::Deserialize as _;

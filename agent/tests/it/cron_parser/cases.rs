@@ -179,13 +179,13 @@ pub struct Case {
 
 impl Case {
     pub fn tz(&self) -> TimeZone {
-        cabloy_crds::cron::time_zone(self.zone).unwrap()
+        cabloy_model::syntax::cron::time_zone(self.zone).unwrap()
     }
 }
 
 pub fn case(dice: &mut Dice) -> Case {
     let zone = dice.of(&ZONES);
-    let tz = cabloy_crds::cron::time_zone(zone).unwrap();
+    let tz = cabloy_model::syntax::cron::time_zone(zone).unwrap();
     let year = i16::try_from(dice.between(2009, 2024)).unwrap();
     let month = i8::try_from(dice.between(1, 12)).unwrap();
     let date = jiff::civil::date(year, month, 1);

@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::process::Stdio;
 
-use cabloy_crds::agent_config::Schedule;
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::files::agent_config::Schedule;
 use cabloy_testkit::process::child_command;
 use cabloy_testkit::{npm, require};
 use cases::{Case, Dice, case};
@@ -84,9 +84,9 @@ fn theirs(version: u32, cases: &[Case]) -> Vec<[Ticks; 2]> {
     }
     fs::write(&input, text).unwrap();
     let mut node = child_command("node");
-    node.arg(npm::fixture("cron-parser").join("ticks.js"))
+    node.arg(npm::fixture("libraries/cron-parser").join("ticks.js"))
         .args([&package, &count.to_string()]);
-    node.env("NODE_PATH", npm::modules("cron-parser"))
+    node.env("NODE_PATH", npm::modules("libraries/cron-parser"))
         .stdin(fs::File::open(&input).unwrap())
         .stderr(Stdio::inherit());
     let output = node.output().unwrap();

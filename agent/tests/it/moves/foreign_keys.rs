@@ -1,7 +1,7 @@
 //! An edit names a server on which another environment of the app runs without a resource.
 
-use cabloy_crds::agent_status::ConnectionTest;
-use cabloy_crds::role_move::Doubt;
+use cabloy_model::reports::agent_status::ConnectionTest;
+use cabloy_model::role_move::Doubt;
 
 use super::wrong_edits::install;
 use super::*;
@@ -34,7 +34,7 @@ async fn test_edit(
     let connection = json!({"role": role, "client": to});
     let entry = json!({"connection": connection, "blocks": "Edit", "incoming": incoming});
     stage.files.edit(|file| file["unproved"] = json!([entry]));
-    let connection: cabloy_crds::redis_edit::RoleConnection =
+    let connection: cabloy_model::redis_edit::RoleConnection =
         serde_json::from_value(connection).unwrap();
     let id = connection.id();
     let status = agent

@@ -1,9 +1,9 @@
 //! A generic app: the proof that it has moved, keys without a prefix, and queues that its resource does not name.
 
-use cabloy_crds::agent_status::ConnectionTest;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::RoleConnection;
-use cabloy_crds::role_move::Doubt;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_edit::RoleConnection;
+use cabloy_model::reports::agent_status::ConnectionTest;
+use cabloy_model::role_move::Doubt;
 
 use super::wrong_edits::install;
 use super::*;

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use crate::harness::{Agent, RARELY_MS, SOON, Stage};
 use crate::targets::App;
-use cabloy_crds::role_move::RoleMoveProgress;
+use cabloy_model::role_move::RoleMoveProgress;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;

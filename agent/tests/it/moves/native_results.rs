@@ -1,7 +1,8 @@
 //! The state of native schedules follows the queues to their new server.
 
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use jiff::Timestamp;
 
 use super::*;

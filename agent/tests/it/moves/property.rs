@@ -119,9 +119,9 @@ async fn check(seed: u64, [old, new]: [Redis; 2], standby: Option<Redis>) {
     let ports = servers.map(|server| server.addr().port());
     let settings = json!({"seed": seed, "major": major, "ports": ports, "hasWorkers": has_workers});
     let mut node = child_command("node");
-    node.arg(npm::fixture("cabloyjs").join("moves.mjs"))
+    node.arg(npm::fixture("libraries/cabloyjs").join("moves.mjs"))
         .arg(settings.to_string());
-    node.env("NODE_PATH", npm::modules("cabloyjs"));
+    node.env("NODE_PATH", npm::modules("libraries/cabloyjs"));
     node.stdin(Stdio::piped()).stdout(Stdio::piped());
     // A process of tokio would handle `SIGCHLD`, which interrupts the blocking reads of all tests.
     let mut app = spawn(node).unwrap();

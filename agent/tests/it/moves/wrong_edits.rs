@@ -2,8 +2,8 @@
 
 use std::net::Ipv4Addr;
 
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::role_move::Doubt;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::role_move::Doubt;
 
 use super::*;
 
@@ -188,7 +188,7 @@ async fn two_installations_with_one_name_keep_their_runs_and_histories_apart() {
                 status.schedules.iter().any(|tick| tick.done >= 10)
             })
             .await;
-        let history: cabloy_crds::history::History =
+        let history: cabloy_model::reports::history::History =
             serde_json::from_str(&agent.get("/history/tick").await.1).unwrap();
         let mut pods: Vec<_> = history.rows.into_iter().filter_map(|row| row.pod).collect();
         pods.dedup();

@@ -1,7 +1,7 @@
 //! An error of the app reaches neither a client without the token, nor a receiver without `details`.
 
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::agent_token::LEFT_OUT;
+use cabloy_model::agent_token::LEFT_OUT;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_testkit::{http, require, skip, wait};
 use serde_json::json;
 

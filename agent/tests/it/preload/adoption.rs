@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cabloy_crds::role_contents::VONA_ROLES;
+use cabloy_model::role_contents::VONA_ROLES;
 use cabloy_testkit::certs::Authority;
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::{Redis, Sentinels};
@@ -158,7 +158,7 @@ fn a_client_stays_in_its_own_database_until_the_operator_knows_that_it_follows()
         let kept = json!({"client": at(&redis, 5), "hasPassword": false, "isSameServer": true});
         assert_eq!(report["kept"]["queue"], kept);
         assert_eq!(report["hasOwnSettings"], true, "{report}");
-        serde_json::from_value::<cabloy_crds::adoption::ClientsReport>(report).unwrap();
+        serde_json::from_value::<cabloy_model::adoption::ClientsReport>(report).unwrap();
 
         shop.adopt(&json!("own"), &json!({"follows": ["queue"]}));
         let (places, report) = shop.start();

@@ -68,12 +68,12 @@ fn documented(language: &str) -> String {
     blocks[0].to_owned()
 }
 
-/// Returns the app of `tests/vona`, which contains nothing for Cabloy.
+/// Returns the app of `tests/apps/vona`, which contains nothing for Cabloy.
 pub(super) fn plain() -> Pod {
-    static MODULES: LazyLock<PathBuf> = LazyLock::new(|| npm::modules("vona"));
+    static MODULES: LazyLock<PathBuf> = LazyLock::new(|| npm::modules("apps/vona"));
     let pod = Pod::new("vona");
     fs::remove_dir_all(pod.path("app")).unwrap();
-    npm::copy(&npm::fixture("vona").join("app"), &pod.path("app")).unwrap();
+    npm::copy(&npm::fixture("apps/vona").join("app"), &pod.path("app")).unwrap();
     symlink(&*MODULES, pod.path("app/node_modules")).unwrap();
     pod.text(
         "app/config/config.prod.ts",
@@ -464,9 +464,12 @@ fn assert_runs_under(tracer: &str) {
     );
     let borrowing = json!({"leaderFile": pod.path("leader.json"), "secrets": {}, "clients": {"cache": at(&new)}});
     pod.boot(|boot| boot["borrowing"] = borrowing);
-    pod.env("NODE_PATH", &npm::modules("tracers").display().to_string());
+    pod.env(
+        "NODE_PATH",
+        &npm::modules("libraries/tracers").display().to_string(),
+    );
 
-    let script = npm::fixture("tracers").join(tracer);
+    let script = npm::fixture("libraries/tracers").join(tracer);
     let app = App::start(
         &pod,
         NODE,
@@ -556,7 +559,7 @@ fn settings_vona_cannot_express_are_rejected() {
     }
 }
 
-/// Checks only the configuration. `tests/tests/it/apps/takeover.rs` shows that an app applies it.
+/// Checks only the configuration. `tests/e2e/apps/takeover.rs` shows that an app applies it.
 #[test]
 #[ignore = "e2e"]
 fn schedules_that_are_taken_over_are_disabled() {

@@ -60,7 +60,7 @@ async fn main() -> anyhow::Result<()> {
     let interval = interval.parse()?;
     let connect = |_| TcpStream::connect((Ipv4Addr::LOCALHOST, port));
     let mut streams = try_join_all((0..CONNECTIONS).map(connect)).await?;
-    while let Some(tick) = cabloy_crds::cron::next_multiple(interval, Timestamp::now()) {
+    while let Some(tick) = cabloy_model::syntax::cron::next_multiple(interval, Timestamp::now()) {
         let request = request(port, tick);
         let left = AtomicU64::new(calls);
         let wait = Duration::try_from(tick.duration_since(Timestamp::now()));

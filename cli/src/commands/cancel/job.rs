@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
-use cabloy_crds::job_report::{Job, JobState};
-use cabloy_crds::job_request::{JobAction, JobRequest, JobSelector};
-use cabloy_crds::request::Request;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::job_request::{JobAction, JobRequest, JobSelector};
+use cabloy_model::reports::job_report::{Job, JobState};
+use cabloy_model::request::Request;
 use jiff::Timestamp;
 
 use crate::cluster::{Cluster, ClusterArgs, queues};

@@ -6,15 +6,16 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use cabloy_crds::framework_keys::in_development;
-use cabloy_crds::{
-    agent_config::{
-        AgentFile, CommandsFile, Election, HostPort, OperatorState, Queues, RedisClient, Revision,
-        RunHistory, Target, UnprobedPort, Workload, to_text,
-    },
-    digest::hex,
+use cabloy_model::{
     enums::{Framework, StartupRun},
+    files::agent_config::{
+        AgentFile, Election, OperatorState, Queues, Revision, UnprobedPort, Workload,
+        commands::CommandsFile, history::RunHistory, target::Target, to_text,
+    },
+    framework_keys::in_development,
     names::{AGENT_FILE, COMMANDS_FILE, role_file},
+    redis_client::{HostPort, RedisClient},
+    syntax::digest::hex,
 };
 use cabloy_plan::ValidatedCluster;
 use serde_json::json;
@@ -131,7 +132,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
     AgentFile {
         agent_token: None,
         resource: None,
-        format: cabloy_crds::format::Format,
+        format: cabloy_model::files::format::Format,
         cluster: format!(
             "{}/{}",
             validated.identity.namespace, validated.identity.name
@@ -158,7 +159,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         has_no_ready_pod: false,
         ended: BTreeMap::new(),
         moves: Vec::new(),
-        switchovers: cabloy_crds::switchover::SwitchoverState::default(),
+        switchovers: cabloy_model::switchover::SwitchoverState::default(),
         guard: None,
         queues: laptop.redis.as_ref().and_then(|_| queues(validated)),
         redis_load: None,
@@ -289,7 +290,7 @@ mod tests {
         cluster.metadata.namespace = Some("dev".into());
         let mut validated =
             crate::model::app::build::validated(&cluster, jiff::Timestamp::UNIX_EPOCH).unwrap();
-        let rerun = cabloy_crds::request::Request::Rerun("migrate".into(), "2".into());
+        let rerun = cabloy_model::request::Request::Rerun("migrate".into(), "2".into());
         validated.requests.runs.push((rerun, false));
         let laptop = Laptop {
             secrets_dir: None,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_status::{AgentStatus, StartupState, StartupStatus};
-use cabloy_crds::resource::{self, CabloyClusterStatus};
+use cabloy_crds::resource::status::CabloyClusterStatus;
+use cabloy_crds::resource::{self, CabloyCluster};
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState, StartupStatus};
 use jiff::{SignedDuration, Timestamp};
 
 use super::log::{leads, startups};
@@ -71,8 +71,8 @@ fn why_no_agent_leads(tasks: &[&StartupStatus]) -> String {
     }
 }
 
-fn startup(task: &StartupStatus) -> resource::StartupStatus {
-    resource::StartupStatus {
+fn startup(task: &StartupStatus) -> resource::status::StartupStatus {
+    resource::status::StartupStatus {
         name: task.name.clone(),
         revision: Some(task.revision.clone()),
         state: task.state,

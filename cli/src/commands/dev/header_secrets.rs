@@ -5,8 +5,10 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use cabloy_crds::agent_config::{AgentFile, OrFile, Target};
-use cabloy_crds::names::HEADER_SECRETS_DIR;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::names::HEADER_SECRETS_DIR;
+use cabloy_model::redis_client::OrFile;
 
 /// Points the headers in `file` to `<dir>/<secret>/<key>`, or to a copy of their variable in `session_dir`. A
 /// variable wins. Returns a hint for each value that has no source.

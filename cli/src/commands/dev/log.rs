@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{
-    AgentStatus, AppFailure, FinishedRun, Problem, ScheduleStatus, StartupState, StartupStatus,
-    Verdict,
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::{ProblemKind, Source};
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{
+    AgentStatus, AppFailure, ScheduleStatus, StartupState, StartupStatus,
 };
-use cabloy_crds::history::Row;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::problem::{ProblemKind, Source};
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::ScheduleView;
+use cabloy_model::reports::history::Row;
+use cabloy_model::syntax::one_line::one_line;
 use jiff::{Timestamp, Unit};
 
 use super::agent_files::{REVISION, describe};
@@ -103,8 +104,8 @@ impl Log {
             .iter()
             .map(|schedule| &schedule.target)
             .chain(file.startups.iter().map(|task| &task.target));
-        let needs_app =
-            !file.lacks_port("") || targets.any(cabloy_crds::agent_config::Target::needs_port);
+        let needs_app = !file.lacks_port("")
+            || targets.any(cabloy_model::files::agent_config::target::Target::needs_port);
         let app = agents
             .values()
             .find_map(|agent| app(agent, &address))

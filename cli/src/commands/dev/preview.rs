@@ -1,7 +1,7 @@
 //! Shows what the operator would write for the file in a cluster. The operator's own `plan` decides that.
 
-use cabloy_crds::agent_config::{RedisClient, RoleFile};
-use cabloy_crds::object_names::role_config_map;
+use cabloy_model::object_names::role_config_map;
+use cabloy_model::redis_client::{RedisClient, RoleFile};
 use cabloy_plan::{
     BuildError, LiveWorkload, ObservedState, ResolvedRole, Settings, ValidatedCluster,
     WorkloadPlan, WorkloadRef, build,

@@ -2,10 +2,8 @@
 
 use std::fs;
 
-use cabloy_crds::{
-    CabloyCluster,
-    object_names::{agent_config_map, role_config_map},
-};
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::object_names::{agent_config_map, role_config_map};
 use cabloy_plan::{ObservedState, Settings, build};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ResourceRequirements;

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_config::{AgentFile, CommandsFile, Queues, Target};
-use cabloy_crds::request::{Request, RequestState, unused_id};
-use cabloy_crds::{agent_status::AgentStatus, resource::RequestStatus};
+use cabloy_crds::resource::{CabloyCluster, status::RequestStatus};
+use cabloy_model::{
+    files::agent_config::{AgentFile, Queues, commands::CommandsFile, target::Target},
+    reports::agent_status::AgentStatus,
+    request::{Request, RequestState, unused_id},
+};
 use cabloy_plan::{ObservedState, PollResult, settle_requests};
 use jiff::Timestamp;
 use kube::ResourceExt as _;

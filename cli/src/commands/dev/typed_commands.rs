@@ -3,7 +3,7 @@
 
 use std::io::{self, BufRead as _};
 
-use cabloy_crds::request::{Request, new_id};
+use cabloy_model::request::{Request, new_id};
 use jiff::Timestamp;
 use tokio::sync::mpsc;
 

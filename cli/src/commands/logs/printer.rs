@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
 use jiff::tz::TimeZone;
 
 use crate::cluster::Cluster;

@@ -1,6 +1,6 @@
 //! Sends the user's resource to the API server as a dry run, so that its rules and policies apply.
 
-use cabloy_crds::CabloyCluster;
+use cabloy_crds::resource::CabloyCluster;
 use cabloy_plan::StoredCluster;
 use kube::{Api, Client, Resource as _, ResourceExt as _};
 use serde_json::{Value, json};

@@ -1,9 +1,8 @@
 //! Says what an edit means for roles, schedules and startup tasks.
 
-use cabloy_crds::{
-    CabloyCluster,
-    agent_config::{RedisClient, Schedule},
-    object_names::role_config_map,
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::{
+    files::agent_config::Schedule, object_names::role_config_map, redis_client::RedisClient,
 };
 use cabloy_plan::{DueStartup, ResolvedRole, ValidatedCluster};
 use jiff::{Timestamp, tz::TimeZone};
@@ -122,10 +121,17 @@ fn describe_next_ticks(schedule: &Schedule, now: Timestamp) -> (String, Option<S
         ticks.join(", ")
     };
     let words = match (&schedule.cron, schedule.every_ms) {
-        (Some(cron), _) => in_words(cron, schedule.workdays.is_some(), &cabloy_crds::texts::EN),
-        (None, every) => {
-            every.map(|ms| format!("every {}", cabloy_crds::duration::Duration::from_millis(ms)))
-        }
+        (Some(cron), _) => in_words(
+            cron,
+            schedule.workdays.is_some(),
+            &cabloy_diagnosis::texts::EN,
+        ),
+        (None, every) => every.map(|ms| {
+            format!(
+                "every {}",
+                cabloy_model::syntax::duration::Duration::from_millis(ms)
+            )
+        }),
     };
     let next = format!("next: {ticks} ({})", schedule.time_zone);
     (next, Some(words.unwrap_or_default()))

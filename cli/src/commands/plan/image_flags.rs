@@ -1,7 +1,7 @@
 //! Finds the flags that an image sets in `NODE_OPTIONS`. The operator's variable replaces them, and Kubernetes cannot
 //! append to a variable of an image. Only a pod without the operator's variable still shows them.
 
-use cabloy_crds::foreign_text::ForeignText;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use cabloy_plan::{ObservedState, Prepared, WorkloadNotice, WorkloadPlan, WorkloadRef};
 use serde_json::Value;
 
@@ -50,6 +50,6 @@ async fn read(
         .inspect_err(|error| tracing::debug!(%error, workload, "no flags of the image were read"))
         .ok()?;
     let flags = output.trim();
-    let is_ours = flags.contains(cabloy_crds::names::BOOT_DIR);
+    let is_ours = flags.contains(cabloy_model::names::BOOT_DIR);
     (!flags.is_empty() && !is_ours).then(|| ForeignText::line(flags))
 }

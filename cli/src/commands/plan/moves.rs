@@ -1,10 +1,10 @@
 //! Says what an edit of Redis will move, from where to where.
 
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_model::{
     enums::Framework,
     names::{BOOT_DIR, REDLOCK_ROLE},
     object_names::{SKIP_REDIS_TEST, role_config_map},
+    redis_client::RedisClient,
     redis_edit::secret_name,
     role_contents::{RoleContents, Transfer},
     role_move::{MovedData, Ownership, RoleMove},

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 use cabloy_plan::{Blocked, WorkloadRef};
 use serde_json::{Value, json};
 
@@ -187,7 +187,7 @@ impl Report {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::resource::WorkloadKind;
+    use cabloy_crds::resource::workload::WorkloadKind;
 
     use super::*;
 

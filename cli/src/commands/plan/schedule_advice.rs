@@ -1,7 +1,7 @@
 //! Warns of schedules that a deploy would cost their run, and of jobs that overtake a migration.
 
-use cabloy_crds::agent_config::Target;
-use cabloy_crds::enums::{Framework, Gate, OnInterrupt, StartupRun};
+use cabloy_model::enums::{Framework, Gate, OnInterrupt, StartupRun};
+use cabloy_model::files::agent_config::target::Target;
 use cabloy_plan::{DEFAULT_GRACE_PERIOD, ObservedState, ValidatedCluster};
 
 use super::report::{Row, Section};

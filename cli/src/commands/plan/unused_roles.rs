@@ -1,8 +1,8 @@
 //! Warns of Redis roles that the framework does not use. They are valid, because the app's own code may use them.
 
-use cabloy_crds::enums::Framework;
-use cabloy_crds::names::DEFAULT_CONNECTION;
-use cabloy_crds::role_contents::{CABLOY4_ROLES, RoleContents, SUMMER_ROLE, VONA_ROLES};
+use cabloy_model::enums::Framework;
+use cabloy_model::names::DEFAULT_CONNECTION;
+use cabloy_model::role_contents::{CABLOY4_ROLES, RoleContents, SUMMER_ROLE, VONA_ROLES};
 use cabloy_plan::ValidatedCluster;
 
 pub(super) fn warnings(planned: &ValidatedCluster) -> Vec<String> {

@@ -1,6 +1,6 @@
 //! Says what happens to each workload: which container it gets, and whether its pods restart.
 
-use cabloy_crds::{names::AGENT_CONTAINER, object_names::FIELD_MANAGER};
+use cabloy_model::{names::AGENT_CONTAINER, object_names::FIELD_MANAGER};
 use cabloy_plan::{
     Blocked, LiveWorkload, ObservedState, Prepared, UndeclaredPort, ValidatedCluster,
     WorkloadNotice, WorkloadPlan, WorkloadRef, undeclared_ports,

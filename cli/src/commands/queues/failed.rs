@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::{Cursor, FailedJobs};
-use cabloy_crds::texts::{EN, fill};
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::queue_report::{Cursor, FailedJobs};
 use jiff::tz::TimeZone;
 
 use super::Context;
@@ -147,7 +147,9 @@ mod tests {
         let sample: Vec<_> = errors.clone().map(Into::into).collect();
         let failed = FailedJobs {
             total: 10_000,
-            causes: Some(cabloy_crds::job_causes::Causes::of(&sample, 10_000)),
+            causes: Some(cabloy_model::reports::job_causes::Causes::of(
+                &sample, 10_000,
+            )),
             next: "1000.2".parse().ok(),
             ..failed_jobs(errors)
         };

@@ -1,11 +1,11 @@
 //! `cabloy queues NAME JOB`: shows one job, in any state.
 
 use anyhow::anyhow;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::job_report::{Job, Jobs};
-use cabloy_crds::job_request::{JobAction, JobSelector};
-use cabloy_crds::queue_report::JobData;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::enums::Framework;
+use cabloy_model::job_request::{JobAction, JobSelector};
+use cabloy_model::reports::job_report::{Job, Jobs};
+use cabloy_model::reports::queue_report::JobData;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 

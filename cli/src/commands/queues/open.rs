@@ -1,9 +1,9 @@
 //! `cabloy queues NAME`: shows the counts of a queue, its active jobs, and the next waiting and delayed ones.
 
-use cabloy_crds::job_report::{Job, JobState, Jobs};
-use cabloy_crds::job_request::JobSelector;
-use cabloy_crds::queue_report::QueueReport;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::job_request::JobSelector;
+use cabloy_model::reports::job_report::{Job, JobState, Jobs};
+use cabloy_model::reports::queue_report::QueueReport;
 use jiff::Timestamp;
 use serde::Serialize;
 

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::CabloyCluster;
-use cabloy_crds::agent_status::{FinishedRun, StartupState, Verdict};
-use cabloy_crds::request::{Request, RequestState};
-use cabloy_crds::task_id::TaskRevision;
-use cabloy_crds::termination::may_cause;
+use cabloy_crds::resource::CabloyCluster;
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::reports::termination::may_cause;
+use cabloy_model::request::{Request, RequestState};
+use cabloy_model::task_id::TaskRevision;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -86,7 +87,7 @@ impl<'a> ProgressTracker<'a> {
             .requests
             .iter()
             .find(|known| Some(&known.request) == key.as_ref());
-        if let Some(hint) = stored.and_then(cabloy_crds::resource::RequestStatus::hint) {
+        if let Some(hint) = stored.and_then(cabloy_crds::resource::status::RequestStatus::hint) {
             return Progress::Failed(hint);
         }
         if let Request::Rerun(..) = self.request {

@@ -2,16 +2,17 @@
 
 use std::fmt::Write as _;
 
-use cabloy_crds::agent_status::{FinishedRun, MAX_RESULTS, ReceiverStatus, StartupState, Verdict};
-use cabloy_crds::diagnosis::{Finding, shown};
-use cabloy_crds::message::Suggestion;
-use cabloy_crds::problem::{ProblemKind, Source};
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::resource::StartupStatus;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::{EN, fill};
+use cabloy_crds::resource::status::StartupStatus;
+use cabloy_diagnosis::finding::{Finding, shown};
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_diagnosis::texts::{EN, fill};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message::Suggestion;
+use cabloy_model::problem::{ProblemKind, Source};
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::reports::agent_status::{MAX_RESULTS, ReceiverStatus, StartupState};
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -188,7 +189,7 @@ pub fn schedule(app: &App, schedule: &Schedule, zone: &TimeZone, cluster: &Clust
     let task = name.clone();
     let history = Suggestion::new("past runs", Remedy::History { task: task.clone() });
     lines.push(match &app.summary_only {
-        _ if schedule.is_open() && cabloy_crds::task_id::is_native(name) => {
+        _ if schedule.is_open() && cabloy_model::task_id::is_native(name) => {
             "Only the end of its pod stops a native run.".to_owned()
         }
         _ if schedule.is_open() => Suggestion::new("cancel", Remedy::Cancel { task })
@@ -601,7 +602,9 @@ queue   [#####---------------] 25%   50000/200000   12s
             .find(|report| report.failed > 0)
             .unwrap();
         report.name = "app/shop.bill".into();
-        report.timetable = Some(cabloy_crds::agent_status::NativeTimetable::Every(7_000));
+        report.timetable = Some(cabloy_model::reports::agent_status::NativeTimetable::Every(
+            7_000,
+        ));
         for (native, on_page, in_terminal) in [
             (
                 Some(vec![report]),

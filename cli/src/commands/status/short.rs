@@ -1,7 +1,7 @@
 //! Renders `cabloy status --short`: one row for each app. This module does no I/O.
 
-use cabloy_crds::one_line::one_line;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::syntax::one_line::one_line;
 use jiff::tz::TimeZone;
 
 use super::render::app_state;

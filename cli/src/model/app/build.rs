@@ -2,42 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_token::AgentToken;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Place;
-use cabloy_crds::{
-    CabloyCluster, CabloyClusterStatus,
-    agent_status::{
-        AgentStatus, ElectionStatus, MasterStatus, ReceiverStatus, RemovedRun, RunStatus,
-    },
-    agent_version::{OLDEST_AGENT, is_unsupported},
-    diagnosis::{Finding, has_quorum},
-    enums::Framework,
-    job_request::{JobAction, JobReceipt},
-    problem::{ConditionStatus, ProblemKind, Source},
-    queue_report::QueueCounts,
-    redis_edit::EditStep,
-    resource::{
-        ChangeStatus, NativeSchedulesStatus, RequestStatus, RoleMoveStatus, RoleStatus,
-        StartupStatus, SwitchoverStatus,
-    },
+use cabloy_crds::resource::CabloyCluster;
+use cabloy_crds::resource::status::CabloyClusterStatus;
+use cabloy_diagnosis::{
+    finding::{Finding, has_quorum},
     schedule_state::Health,
-    suspension::Suspensions,
-    task_id::TaskId,
-    texts::{Texts, fill},
 };
-use cabloy_plan::pod_fault::PodFault;
+use cabloy_model::{
+    condition::ConditionStatus,
+    enums::Framework,
+    problem::{ProblemKind, Source},
+    reports::agent_status::{AgentStatus, ElectionStatus, MasterStatus},
+    suspension::Suspensions,
+};
 use cabloy_plan::{ClusterRef, Requests, ValidatedCluster, ValidationError, validate};
-use jiff::{SignedDuration, Timestamp, tz::TimeZone};
+use jiff::Timestamp;
 use k8s_openapi::api::{core::v1 as core, events::v1::Event};
 use kube::ResourceExt as _;
-use serde::Serialize;
 
-use crate::exit_code::Failure;
-use crate::format::in_zone;
 use crate::invocation::command_name;
-use crate::lookup::{find, select};
-use crate::model::pod::{Pod, message, pod};
+use crate::model::pod::{message, pod};
 use crate::model::problems::{Observations, Operator};
 use crate::model::schedule::{Schedule, Sources};
 use crate::model::startup_reports::StartupReport;
@@ -231,7 +215,7 @@ fn not_watched(cluster: &CabloyCluster, leader: Option<&AgentStatus>) -> Vec<Str
         && may_have_unlisted_native(cluster);
     let mut messages: Vec<_> = hints.map(|hint| message(hint).to_string()).collect();
     if lacks_native_report {
-        messages.push(cabloy_crds::texts::EN.not_watched.to_owned());
+        messages.push(cabloy_diagnosis::texts::EN.not_watched.to_owned());
     }
     messages
 }
@@ -304,7 +288,7 @@ fn newest_revisions(status: &CabloyClusterStatus) -> Vec<&str> {
 
 fn schedules(
     cluster: &CabloyCluster,
-    plans: &[cabloy_crds::agent_config::Schedule],
+    plans: &[cabloy_model::files::agent_config::Schedule],
     status: &CabloyClusterStatus,
     leader: Option<&AgentStatus>,
     has_pod: bool,
@@ -353,6 +337,7 @@ fn schedules(
 
 #[cfg(test)]
 mod tests {
+    use cabloy_model::message::Message;
     use serde_json::json;
 
     use super::*;

@@ -1,10 +1,10 @@
 //! Sentences about an app that the terminal and the dashboard share.
 
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::message::Message;
-use cabloy_crds::redis_edit::EditStep;
-use cabloy_crds::resource::SwitchoverStatus;
-use cabloy_crds::texts::{Texts, fill};
+use cabloy_crds::resource::status::SwitchoverStatus;
+use cabloy_diagnosis::finding::Finding;
+use cabloy_diagnosis::texts::{Texts, fill};
+use cabloy_model::message::Message;
+use cabloy_model::redis_edit::EditStep;
 use jiff::{SignedDuration, tz::TimeZone};
 
 use super::App;

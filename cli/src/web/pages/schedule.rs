@@ -1,11 +1,11 @@
 //! The page of one schedule.
 
 use askama::Template;
-use cabloy_crds::invocation::Invocation;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::task_id::is_native;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::syntax::invocation::Invocation;
+use cabloy_model::task_id::is_native;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -201,7 +201,7 @@ fn open_runs(w: &'static Words, app: &App, schedule: &Schedule, zone: &TimeZone)
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::history::History;
+    use cabloy_model::reports::history::History;
 
     use super::*;
     use crate::fixtures::zone;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::page::Page as Link;
-use cabloy_crds::problem::{ProblemKind, Trait};
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::finding::Finding;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::page::Page as Link;
+use cabloy_model::problem::{ProblemKind, Trait};
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -186,7 +186,7 @@ mod tests {
                 .contains(page().w.all_well)
         };
         assert!(says_all_well(&app));
-        app.diagnosis.push(cabloy_crds::diagnosis::Finding::new(
+        app.diagnosis.push(cabloy_diagnosis::finding::Finding::new(
             ProblemKind::NoLeader,
             "",
         ));

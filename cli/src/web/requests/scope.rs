@@ -2,10 +2,10 @@
 //! number and the fields of its form from one state. This module does no I/O.
 
 use anyhow::anyhow;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::schedule_view::ScheduleView;
-use cabloy_crds::task_id::is_native;
-use cabloy_crds::texts::fill;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_diagnosis::schedule_view::ScheduleView;
+use cabloy_diagnosis::texts::fill;
+use cabloy_model::task_id::is_native;
 use jiff::Timestamp;
 
 use super::Verb;
@@ -177,7 +177,7 @@ fn resumption(w: &Words, app: &App, name: &str) -> Result<Scope, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::schedule_state::ScheduleHealth;
+    use cabloy_diagnosis::schedule_state::ScheduleHealth;
     use serde_json::json;
 
     use super::*;

@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::Finding;
-use crate::message;
-use crate::model::message::Message;
-use crate::model::problem::{ProblemKind, Source};
-use crate::model::task_id::TaskId;
-use crate::reports::agent_status::{AgentStatus, Problem, StartupState};
-use crate::reports::termination::{Termination, may_cause};
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::{ProblemKind, Source};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
+use cabloy_model::reports::termination::{Termination, may_cause};
+use cabloy_model::task_id::TaskId;
 
 /// Report of an agent, with what Kubernetes knows about its pod.
 #[derive(Clone, Debug)]

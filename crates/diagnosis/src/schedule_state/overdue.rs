@@ -6,11 +6,11 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Health, ScheduleHealth, Stored};
-use crate::message;
-use crate::model::message::Message;
-use crate::model::problem::ProblemKind;
-use crate::model::remedy::Remedy;
-use crate::reports::agent_status::ScheduleStatus;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 
 /// Maximum delay of a tick that is not overdue. It covers a change of the leader, and small differences of clocks.
 pub const TOLERANCE: SignedDuration = SignedDuration::from_secs(30);

@@ -3,11 +3,12 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Health, ScheduleHealth};
-use crate::message;
-use crate::model::message::Message;
-use crate::model::problem::ProblemKind;
-use crate::model::remedy::Remedy;
-use crate::reports::agent_status::{ScheduleStatus, Verdict};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 
 /// A run is slow when it has taken this many times as long as the last success.
 const FACTOR: i32 = 3;
@@ -84,7 +85,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::reports::agent_status::FinishedRun;
+    use cabloy_model::finished_run::FinishedRun;
 
     fn at(minutes: i64) -> Timestamp {
         Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minutes)

@@ -2,8 +2,8 @@ mod failures;
 mod reports;
 
 use super::*;
-use crate::remedy::Place;
-use crate::reports::agent_status::{DelayedTick, MissedTicks};
+use cabloy_model::remedy::Place;
+use cabloy_model::reports::agent_status::{DelayedTick, MissedTicks};
 
 const DAY: i64 = 86_400;
 

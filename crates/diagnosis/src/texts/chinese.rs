@@ -1,6 +1,6 @@
 //! Chinese names of problems, and advice for each. Messages of agents and operator are English.
 
-use crate::model::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
 
 #[expect(clippy::too_many_lines, reason = "one arm for each kind of problem")]
 pub(super) fn reason(reason: &str) -> &str {

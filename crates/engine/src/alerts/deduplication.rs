@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::Receiver;
-use cabloy_crds::schedule_state::Health;
-use cabloy_crds::task_id::TaskId;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_model::files::agent_config::notifications::Receiver;
+use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{AgentStatus, Problem};
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::problem::{ProblemKind, Severity, Source, Trait};
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::problem::{ProblemKind, Severity, Source, Trait};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 

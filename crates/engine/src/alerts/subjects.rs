@@ -7,21 +7,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::record_id::RecordId;
 use crate::runs::NextStep;
 use crate::startup::{Blocks, StartupRuns};
-use cabloy_crds::agent_config::{AgentFile, Startup};
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, RemovedRun, ScheduleStatus, Verdict};
-use cabloy_crds::enums::StartupRun;
-use cabloy_crds::failed_ticks::FailedTicks;
-use cabloy_crds::lost_pod::LostPod;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::schedule_state::{
-    Health, ScheduleHealth, describe_silence, describe_slow_startup, evaluate_report,
+use cabloy_diagnosis::{
+    schedule_state::{
+        Health, ScheduleHealth, describe_silence, evaluate_report, slow_runs::describe_slow_startup,
+    },
+    schedule_view::Evaluated,
 };
-use cabloy_crds::schedule_view::Evaluated;
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::termination;
-use cabloy_crds::{agent_status::NativeTimetable, task_id::is_native};
+use cabloy_model::{
+    enums::StartupRun,
+    failed_ticks::FailedTicks,
+    files::agent_config::{AgentFile, Startup},
+    finished_run::{FinishedRun, Verdict},
+    lost_pod::LostPod,
+    message::Message,
+    problem::ProblemKind,
+    remedy::Remedy,
+    reports::{
+        agent_status::{AgentStatus, NativeTimetable, RemovedRun, ScheduleStatus},
+        termination,
+    },
+    task_id::{TaskId, is_native},
+};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Serialize, Serializer};
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::clock::Instant;
 use jiff::Timestamp;
 

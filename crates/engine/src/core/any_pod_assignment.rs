@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::agent_status::AwaitedPod;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::reports::agent_status::AwaitedPod;
 use jiff::Timestamp;
 
 use super::claims::CLOCK_DRIFT_DIVISOR;

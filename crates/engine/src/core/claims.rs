@@ -7,7 +7,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::enums::Overlap;
+use cabloy_model::enums::Overlap;
 use cabloy_redlock::ledger::{Put, PutError};
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;

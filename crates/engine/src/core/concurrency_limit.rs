@@ -9,8 +9,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::Target;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 use rustc_hash::{FxHashMap, FxHashSet};
 

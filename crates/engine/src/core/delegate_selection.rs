@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Revision;
+use cabloy_model::files::agent_config::Revision;
 use jiff::Timestamp;
 
 use crate::any_pod::{ANSWER_LIFETIME, Answer, DISCOVERY_INTERVAL, Member};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::FinishedRun;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::finished_run::FinishedRun;
 use cabloy_redlock::ledger::{FinishError, Put, PutError, ReadError};
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;

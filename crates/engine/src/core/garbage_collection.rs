@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_model::files::agent_config::AgentFile;
 
 use super::{Action, Core, StepContext, WakeKey};
 use crate::record_id::RecordId;

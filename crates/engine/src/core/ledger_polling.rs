@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::ledger::{FinishError, ReadError};
 use cabloy_redlock::record::{Record, RunResult};
 use jiff::Timestamp;

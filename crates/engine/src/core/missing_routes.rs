@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule, Target};
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
 
 use super::{Action, Core, EngineUpdate};
 use crate::runs::missing_route::Callee;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Retry;
-use cabloy_crds::agent_status::{MAX_RESULTS, RemovedRun};
-use cabloy_crds::enums::OnTimeout;
+use cabloy_model::enums::OnTimeout;
+use cabloy_model::reports::agent_status::{MAX_RESULTS, RemovedRun};
+use cabloy_model::retry::Retry;
 use jiff::Timestamp;
 
 use super::ledger_polling::PollUrgency;
@@ -24,7 +24,7 @@ const LAST_ATTEMPT: Policy = Policy {
     timeout: Duration::ZERO,
     retry: Retry::SCHEDULE,
     on_timeout: OnTimeout::Fail,
-    on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+    on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
 };
 
 /// Open runs and last results of schedules that the files no longer contain.

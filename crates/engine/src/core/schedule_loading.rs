@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::task_id::TaskId;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 

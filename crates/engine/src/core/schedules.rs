@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::FinishedRun;
+use cabloy_model::finished_run::FinishedRun;
 use jiff::Timestamp;
 
 use super::concurrency_limit::CallKind;

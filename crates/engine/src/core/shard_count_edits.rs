@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::task_id::TaskId;
 
 use super::Core;
 use crate::schedule::{ScheduleState, StopReasons};

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cabloy_crds::agent_status::Verdict;
-use cabloy_crds::enums::StartupRun;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::finished_run::Verdict;
 use jiff::Timestamp;
 
 use super::ledger_polling::PollUrgency;

@@ -13,7 +13,7 @@ mod writes;
 use std::assert_matches;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
+use cabloy_model::files::agent_config::Schedule;
 use cabloy_redlock::record::RunResult;
 use serde_json::json;
 
@@ -593,12 +593,13 @@ fn new_calls_to_the_app_and_through_redis_share_the_capacity_and_slow_ones_do_no
         "role": "queue", "prefix": "p", "queue": "q", "module": "m", "queueName": "q", "subdomain": "",
     }});
     let queue = serde_json::from_value(queue).unwrap();
-    let named = |(number, target): (usize, &cabloy_crds::agent_config::Target)| Schedule {
-        name: format!("job-{number}"),
-        every_ms: Some(60_000),
-        target: target.clone(),
-        ..app.clone()
-    };
+    let named =
+        |(number, target): (usize, &cabloy_model::files::agent_config::target::Target)| Schedule {
+            name: format!("job-{number}"),
+            every_ms: Some(60_000),
+            target: target.clone(),
+            ..app.clone()
+        };
     let targets = [&app.target, &app.target, &app.target, &queue, &queue];
     many.schedules = targets.into_iter().enumerate().map(named).collect();
     let mut term = Term::start(Arc::new(many), Records::new(), 500);

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::enums::StartupRun;
+use cabloy_model::enums::StartupRun;
 use cabloy_redlock::Candidacy;
 use jiff::Timestamp;
 
@@ -119,7 +119,7 @@ impl StartupGate {
 mod tests {
     use std::assert_matches;
 
-    use cabloy_crds::agent_config::AgentFile;
+    use cabloy_model::files::agent_config::AgentFile;
     use serde_json::json;
 
     use super::*;

@@ -6,7 +6,8 @@ mod other_revisions;
 mod per_pod;
 mod per_revision;
 
-use cabloy_crds::agent_status::{StartupState, Verdict};
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::record::RunResult;
 use serde_json::{Value, json};

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::message;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::message;
 use serde::{Deserialize, Serialize};
 
 use super::{Outcome, OutcomeKind, Run};

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use cabloy_crds::finished_run::{CANCELLED, Verdict};
-use cabloy_crds::foreign_text::ForeignText;
-use cabloy_crds::history::MAX_OUTPUT;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::retry::granted_delay_ms;
+use cabloy_model::finished_run::{CANCELLED, Verdict};
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::reports::history::MAX_OUTPUT;
+use cabloy_model::retry::granted_delay_ms;
+use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
 

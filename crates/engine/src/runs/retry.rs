@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Retry;
-use cabloy_crds::enums::{OnInterrupt, OnTimeout};
-use cabloy_crds::finished_run::{FinishedRun, Verdict};
-use cabloy_crds::message::Message;
+use cabloy_model::enums::{OnInterrupt, OnTimeout};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message::Message;
+use cabloy_model::retry::Retry;
 use jiff::Timestamp;
 
 use super::{Attempt, AttemptStage, DEADLINE_EXCEEDED, Outcome, OutcomeKind, Run, saturating_add};

@@ -1,8 +1,8 @@
 //! Finds the attempts that have ended for us, but perhaps not for the database. It finishes and commits a statement
 //! whose client has ended, and a route continues after its caller has given up.
 
-use cabloy_crds::finished_run::{FinishedRun, Verdict};
-use cabloy_crds::message;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::message;
 use jiff::Timestamp;
 
 use super::retry::{NO_RESULT, POD_ENDED};
@@ -58,7 +58,7 @@ impl Run {
         }
     }
 
-    /// Returns the key of the task at the latest claim. See [`cabloy_crds::agent_config::Startup::block_key`].
+    /// Returns the key of the task at the latest claim. See [`cabloy_model::files::agent_config::Startup::block_key`].
     pub(crate) fn block_key(&self) -> Option<&String> {
         self.block_key.as_ref()
     }

@@ -2,8 +2,8 @@ mod records;
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Retry;
-use cabloy_crds::enums::OnTimeout;
+use cabloy_model::enums::OnTimeout;
+use cabloy_model::retry::Retry;
 use cabloy_redlock::record::Data;
 use proptest::prelude::*;
 use serde_json::json;
@@ -25,7 +25,7 @@ fn policy(limit: u32, on_timeout: OnTimeout) -> Policy {
         timeout: Duration::from_secs(1),
         retry,
         on_timeout,
-        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
     }
 }
 
@@ -368,7 +368,7 @@ fn an_attempt_that_was_not_started_uses_up_no_retry() {
             ..Retry::SCHEDULE
         },
         on_timeout: OnTimeout::Fail,
-        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
     };
     let mut run = Run::new("s/a/t/b".to_owned());
     let mut attempt = |number, kind| {

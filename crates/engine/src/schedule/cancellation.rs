@@ -2,7 +2,8 @@
 //! the runs that were opened up to its time. This module also stops the attempts of runs that a newer tick or a rewind
 //! has cancelled.
 
-use cabloy_crds::agent_config::{Cancel, Schedule};
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::request::Cancel;
 
 use super::{Action, ActiveSchedule, OpenRun};
 use crate::runs::truncate_to_ms;

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use cabloy_crds::enums::CatchUpPolicy;
+use cabloy_model::enums::CatchUpPolicy;
 use jiff::Timestamp;
 
 use super::RunKey;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
+use cabloy_model::files::agent_config::Schedule;
 use jiff::Timestamp;
 
 use super::catch_up::ON_TIME_TOLERANCE;

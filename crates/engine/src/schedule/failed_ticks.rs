@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use cabloy_crds::failed_ticks::FailedTickRange;
-use cabloy_crds::finished_run::{FinishedRun, Verdict};
+use cabloy_model::failed_ticks::FailedTickRange;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
 use jiff::Timestamp;
 
 use super::{ActiveSchedule, RunKey};

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::finished_run::{FinishedRun, Verdict};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::problem::ProblemKind;
 use jiff::Timestamp;
 
 use super::catch_up::ON_TIME_TOLERANCE;

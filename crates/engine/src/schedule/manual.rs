@@ -5,8 +5,10 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Backfill, Schedule};
-use cabloy_crds::agent_status::{RequestReport, Verdict};
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::agent_status::RequestReport;
+use cabloy_model::request::Backfill;
 use jiff::Timestamp;
 
 use super::ActiveSchedule;

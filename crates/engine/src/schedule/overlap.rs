@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::enums::Overlap;
+use cabloy_model::enums::Overlap;
 use jiff::Timestamp;
 
 use super::RunKey;

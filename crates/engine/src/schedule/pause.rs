@@ -2,10 +2,11 @@
 //! would only get the same answer. An edit of the job starts the schedule again, and a trigger or repair ends a pause
 //! too. Other edits do not, because they fix no failure.
 
-use cabloy_crds::agent_config::{Schedule, Target};
-use cabloy_crds::agent_status::FinishedRun;
-use cabloy_crds::digest;
-use cabloy_crds::enums::RunOn;
+use cabloy_model::enums::RunOn;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::syntax::digest;
 use jiff::Timestamp;
 
 use super::ActiveSchedule;
@@ -25,7 +26,7 @@ fn settings(schedule: &Schedule) -> Schedule {
         triggers: Vec::new(),
         backfills: Vec::new(),
         repairs: Vec::new(),
-        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
         rewind: None,
         cancel: None,
         dismiss: None,

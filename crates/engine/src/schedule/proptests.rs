@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::{Backfill, CatchUp, Retry, Trigger};
-use cabloy_crds::enums::{CatchUpPolicy, OnTimeout};
+use cabloy_model::enums::{CatchUpPolicy, OnTimeout};
+use cabloy_model::files::agent_config::CatchUp;
+use cabloy_model::request::{Backfill, Trigger};
+use cabloy_model::retry::Retry;
 use cabloy_redlock::record::{Data, RunResult};
 use proptest::prelude::*;
 use serde_json::json;

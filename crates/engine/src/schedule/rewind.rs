@@ -3,7 +3,7 @@
 //! Ticks that were handled while a clock was ahead count as finished, so nothing runs until that time comes. A rewind
 //! lets them run again when they are due. This may repeat runs, so only a person can ask for it.
 
-use cabloy_crds::schedule_state::is_ahead;
+use cabloy_diagnosis::schedule_state::overdue::is_ahead;
 use jiff::Timestamp;
 
 use super::ActiveSchedule;

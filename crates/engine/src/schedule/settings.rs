@@ -4,7 +4,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
 
 /// Settings of a schedule.
 #[derive(Clone, Debug)]

@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cabloy_crds::agent_status::{BackfillCounts, FinishedRun, MAX_RESULTS, MissedTicks, Verdict};
-use cabloy_crds::failed_ticks::FailedTicks;
-use cabloy_crds::is_default;
+use cabloy_model::failed_ticks::FailedTicks;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::{BackfillCounts, MAX_RESULTS, MissedTicks};
+use cabloy_model::syntax::is_default;
 use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -322,7 +323,7 @@ fn plain_success(tick: Timestamp, at: Timestamp) -> FinishedRun {
 mod stored_results {
     use std::collections::VecDeque;
 
-    use cabloy_crds::finished_run::{FinishedRun, ReportedVerdict, Verdict};
+    use cabloy_model::finished_run::{FinishedRun, ReportedVerdict, Verdict};
     use jiff::Timestamp;
     use serde::de::Error as _;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -342,7 +343,7 @@ mod stored_results {
         #[serde(default, skip_serializing_if = "String::is_empty")]
         reason: String,
         #[serde(flatten, skip_serializing_if = "str::is_empty")]
-        message: cabloy_crds::message::Message,
+        message: cabloy_model::message::Message,
         trigger: Option<String>,
         backfill: Option<String>,
         pod: Option<String>,

@@ -1,9 +1,9 @@
 //! The status of a schedule, as users see it. The saved state has the counts and results, but only the open runs show
 //! what is running, and why a tick is delayed. This module combines the two.
 
-use cabloy_crds::agent_status::{DelayedTick, RunStatus, ScheduleStatus};
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::reports::agent_status::{DelayedTick, RunStatus, ScheduleStatus};
 use jiff::Timestamp;
 
 use super::state::ScheduleState;

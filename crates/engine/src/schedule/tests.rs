@@ -12,8 +12,10 @@ mod status;
 mod stops;
 mod stored_state;
 
-use cabloy_crds::agent_config::{Backfill, Cancel, CatchUp, Retry, Trigger};
-use cabloy_crds::enums::{CatchUpPolicy, OnTimeout, Overlap};
+use cabloy_model::enums::{CatchUpPolicy, OnTimeout, Overlap};
+use cabloy_model::files::agent_config::CatchUp;
+use cabloy_model::request::{Backfill, Cancel, Trigger};
+use cabloy_model::retry::Retry;
 use cabloy_redlock::record::{Data, RunResult};
 use serde_json::json;
 

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, btree_map::Entry};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::Schedule;
-use cabloy_crds::cron::{self, Cron, InvalidCron};
-use cabloy_crds::digest;
-use cabloy_crds::workdays::Workdays;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::syntax::cron::{self, Cron, InvalidCron};
+use cabloy_model::syntax::digest;
+use cabloy_model::syntax::workdays::Workdays;
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 
 use self::holidays::next_on_workday;

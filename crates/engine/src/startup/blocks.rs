@@ -3,8 +3,9 @@
 //!
 //! The record of the attempt is the block. `cabloy run` lifts it by a new key in the agent's file.
 
-use cabloy_crds::agent_config::{AgentFile, Startup, Target};
-use cabloy_crds::enums::StartupRun;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::files::agent_config::{AgentFile, Startup};
 use jiff::Timestamp;
 
 use super::policy;

@@ -1,7 +1,7 @@
 //! A pod can run some startup tasks before others: a command needs only the runner, and a route needs the app. An
 //! attempt that the pod cannot start would show as running, and would keep other pods from making it.
 
-use cabloy_crds::agent_config::Target;
+use cabloy_model::files::agent_config::target::Target;
 
 use crate::command_slots::{CommandSlots, has_free};
 

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::finished_run::{FinishedRun, Verdict};
-use cabloy_crds::task_id::TaskRevision;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::task_id::TaskRevision;
 use jiff::Timestamp;
 
 use super::{StartupPlan, Task};

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{AgentFile, Revision, Startup};
-use cabloy_crds::enums::StartupRun;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::{AgentFile, Revision, Startup};
 
 use crate::record_id::RecordId;
 

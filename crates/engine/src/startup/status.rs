@@ -1,13 +1,13 @@
 //! Describes the state of a startup task for `/status` and `/readyz`. From outside, each cause looks the same: a pod
 //! does not become ready. So the message says what the pod waits for.
 
-use cabloy_crds::agent_status::{StartupState, StartupStatus};
-use cabloy_crds::finished_run::FinishedRun;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::schedule_state::describe_silence;
-use cabloy_crds::task_id::TaskId;
+use cabloy_diagnosis::schedule_state::describe_silence;
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_status::{StartupState, StartupStatus};
+use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 
 use super::next_step::OUTAGE_RETRY_DELAY;

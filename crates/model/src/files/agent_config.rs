@@ -5,54 +5,43 @@
 //!
 //! Agents of the last release read these files too. They ignore unknown fields.
 
-mod commands;
-mod history;
-mod incidents;
-mod installation;
-mod notifications;
-mod target;
-mod tracing;
+pub mod commands;
+pub mod history;
+pub mod incidents;
+pub mod installation;
+pub mod notifications;
+pub mod target;
+pub mod tracing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use commands::CommandsFile;
-pub use history::RunHistory;
-pub use incidents::{Incident, Incidents};
-pub use installation::{Installation, Keyspace};
+use self::history::RunHistory;
+use self::incidents::Incidents;
+use self::installation::Installation;
+use self::notifications::Notifications;
+use self::target::{Header, Target};
+use self::tracing::Tracing;
 use jiff::Timestamp;
-pub use notifications::{Notifications, Receiver};
 use serde::{Deserialize, Serialize};
-pub use target::{
-    Backoff, BeanTarget, BroadcastTarget, CommandTarget, Header, HttpTarget, JobOptions,
-    QueueTarget, Target, Tenants, WarmUpTarget,
-};
-pub use tracing::Tracing;
 
+use crate::adoption::{Adoption, ClientStates};
+use crate::agent_token::AgentToken;
+use crate::enums::{
+    CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, RunOn, StartupRun,
+};
 use crate::files::format::Format;
-use crate::model::adoption::{Adoption, ClientStates};
-use crate::model::agent_token::AgentToken;
-use crate::model::enums::RunOn;
-use crate::model::enums::{
-    CatchUpPolicy, Framework, Gate, Method, OnInterrupt, OnTimeout, Overlap, StartupRun,
-};
-pub use crate::model::redis_client::{
-    ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, RoleFile, SecretFile, TlsFiles,
-};
-use crate::model::redis_edit::{RedisState, Unverified};
-use crate::model::request::Receipt;
-pub use crate::model::request::{Backfill, Cancel, Trigger, is_manual_id};
-pub use crate::model::retry::Retry;
-use crate::model::role_move::FormerServer;
-use crate::model::role_move::RoleMove;
-use crate::model::switchover::{Borrowing, SwitchoverState};
-use crate::model::{
-    job_request::{JobAction, JobReceipt, JobRequest},
-    native_requests::NativeRequests,
-};
-use crate::reports::agent_status::Problem;
+use crate::job_request::{JobAction, JobReceipt, JobRequest};
+use crate::native_requests::NativeRequests;
+use crate::redis_client::RedisClient;
+use crate::redis_edit::{RedisState, Unverified};
+use crate::reports::agent_problem::Problem;
 use crate::reports::lists::{each_problem, each_request};
 use crate::reports::termination::Termination;
+use crate::request::{Backfill, Cancel, Receipt, Trigger};
+use crate::retry::Retry;
+use crate::role_move::{FormerServer, RoleMove};
+use crate::switchover::{Borrowing, SwitchoverState};
 use crate::syntax::is_default;
 use crate::syntax::workdays::Workdays;
 
@@ -593,7 +582,7 @@ pub struct UnprobedPort {
 pub struct Schedule {
     /// Unique name of the schedule in the cluster.
     pub name: String,
-    /// Cron expression in the syntax of [`crate::cron::parse`].
+    /// Cron expression in the syntax of [`crate::syntax::cron::parse`].
     pub cron: Option<String>,
     /// Interval in milliseconds, counted from the Unix epoch.
     pub every_ms: Option<u64>,
@@ -847,6 +836,7 @@ mod tests {
     mod schedules;
 
     use super::*;
+    use crate::request::is_manual_id;
 
     #[test]
     fn ids_are_words() {

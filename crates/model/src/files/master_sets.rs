@@ -5,7 +5,8 @@
 
 use jiff::Timestamp;
 
-use crate::files::agent_config::{Election, MasterSet, RedisClient};
+use crate::files::agent_config::{Election, MasterSet};
+use crate::redis_client::RedisClient;
 use crate::reports::agent_status::{ElectionStatus, NextMasters};
 
 /// What the operator knows about an agent.

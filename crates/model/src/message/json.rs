@@ -131,7 +131,7 @@ impl<'de> Deserialize<'de> for Message {
     }
 }
 
-#[cfg(feature = "crd")]
+#[cfg(feature = "schema")]
 impl schemars::JsonSchema for Message {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Message".into()

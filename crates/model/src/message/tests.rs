@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::model::remedy::JobName;
+use crate::remedy::JobName;
 
 const ERROR: &str = "Duplicate entry 'mei@example.com' at 2027-01-05T14:07:30Z";
 

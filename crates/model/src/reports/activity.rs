@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::reports::history::{Row, Verdict};
+use crate::finished_run::Verdict;
+use crate::reports::history::Row;
 
 /// Number of equal parts into which a timeline divides its period.
 pub const SLOTS: u8 = 48;

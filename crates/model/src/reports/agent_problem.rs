@@ -1,9 +1,9 @@
-//! A problem as an agent reports it. The table in [`crate::model::problem`] says what its kind means.
+//! A problem as an agent reports it. The table in [`crate::problem`] says what its kind means.
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::message::Message;
-use crate::model::problem::{ProblemKind, Severity, Source};
+use crate::message::Message;
+use crate::problem::{ProblemKind, Severity, Source};
 
 /// Problem that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

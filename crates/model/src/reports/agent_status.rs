@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-pub use super::agent_problem::Problem;
-use crate::model::adoption::ClientsReport;
-use crate::model::agent_version;
-use crate::model::failed_ticks::FailedTicks;
-pub use crate::model::finished_run::{FinishedRun, Verdict};
-use crate::model::lost_pod::LostPod;
-use crate::model::message::{Message, json};
-use crate::model::role_move::RoleMoveProgress;
-use crate::model::switchover::SwitchoverProgress;
+use super::agent_problem::Problem;
+use crate::adoption::ClientsReport;
+use crate::agent_version;
+use crate::failed_ticks::FailedTicks;
+use crate::finished_run::FinishedRun;
+use crate::lost_pod::LostPod;
+use crate::message::{Message, json};
+use crate::role_move::RoleMoveProgress;
+use crate::switchover::SwitchoverProgress;
 use crate::syntax::is_default;
 
 /// Response of `/status`.
@@ -77,10 +77,10 @@ pub struct AgentStatus {
     pub counted_queues: Option<usize>,
     /// Queues in which jobs have failed in the last hour, the newest failure first. Only the leader reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub queues_with_failures: Vec<crate::queue_report::QueueCounts>,
+    pub queues_with_failures: Vec<crate::reports::queue_report::QueueCounts>,
     /// Job that each problem `JobStalling` names, by the path of that problem.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub stalling_jobs: BTreeMap<String, crate::queue_report::StallingJob>,
+    pub stalling_jobs: BTreeMap<String, crate::reports::queue_report::StallingJob>,
     /// Requests for failed jobs that the leader has carried out.
     #[serde(
         rename = "finishedRetries",
@@ -634,7 +634,7 @@ pub struct StartupStatus {
 /// State of a startup task. `Pending`: it waits for a leader, for another task or for its next attempt. `Running`: an
 /// attempt runs. `Done`: it has succeeded. `Failed`: all attempts failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "crd", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum StartupState {
     /// An attempt runs.
     Running,
@@ -651,7 +651,7 @@ pub enum StartupState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::problem::ProblemKind;
+    use crate::problem::ProblemKind;
 
     #[test]
     fn only_a_login_without_an_error_verifies_a_connection() {

@@ -8,9 +8,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-pub use crate::model::finished_run::Verdict;
-use crate::model::message::Message;
-use crate::reports::agent_status::{FinishedRun, MissedTicks};
+use crate::finished_run::{FinishedRun, Verdict};
+use crate::message::Message;
+use crate::reports::agent_status::MissedTicks;
 
 /// Maximum size of the output of a run, in bytes.
 pub const MAX_OUTPUT: usize = 1024;

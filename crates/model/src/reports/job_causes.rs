@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::foreign_text::ForeignText;
-use crate::job_pattern::JobPattern;
 use crate::syntax::cause_id::{CauseId, KeptValues, Words};
+use crate::syntax::foreign_text::ForeignText;
+use crate::syntax::job_pattern::JobPattern;
 
 /// Maximum number of jobs in a sample. It has each cause of 1 % of the jobs that failed in a row.
 pub const SAMPLE_SIZE: u64 = 200;

@@ -5,7 +5,6 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::agent_status::Problem;
 use super::queue_report::{
     FailedJob, FailedJobs, JobDetails, JobFailure, QueueCounts, StallingJob,
 };
@@ -14,6 +13,7 @@ use crate::message;
 use crate::message::Message;
 use crate::problem::ProblemKind;
 use crate::remedy::{JobName, Remedy};
+use crate::reports::agent_problem::Problem;
 use crate::syntax::is_default;
 
 /// Response of `/queues/jobs`. It has no data of any job.
@@ -208,7 +208,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::queue_report::Cursor;
+    use crate::reports::queue_report::Cursor;
 
     #[test]
     fn the_problem_of_a_job_has_its_id_and_the_command_for_it() {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::agent_problem::Problem;
 use super::lists::each_problem;
-use crate::model::problem::ProblemKind;
+use crate::problem::ProblemKind;
 
 /// Without these names, its operator would let edits of Redis pass untested, and warn of an outdated leader.
 const FEATURES: [&str; 14] = [

@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::agent_problem::Problem;
-use crate::model::problem::ProblemKind;
+use crate::problem::ProblemKind;
 
 /// Reads requests or their receipts, and skips the unreadable ones. Whoever has made such a request sees no receipt.
 pub(crate) fn each_request<'de, D: Deserializer<'de>, T: DeserializeOwned>(

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::job_causes::Causes;
-use crate::foreign_text::ForeignText;
+use crate::syntax::foreign_text::ForeignText;
 use crate::syntax::is_default;
 
 /// Response of `/queues`.

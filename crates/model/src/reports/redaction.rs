@@ -8,11 +8,11 @@ use super::agent_status::{AgentStatus, MasterStatus, ScheduleStatus};
 use super::history::{History, Row};
 use super::job_report::Jobs;
 use super::queue_report::{FailedJobs, JobDetails, JobFailure, QueueCounts, QueueReport};
-use crate::foreign_text::ForeignText;
-use crate::model::agent_token::LEFT_OUT;
-use crate::model::message::Message;
-use crate::model::role_move::RoleMoveProgress;
-use crate::model::switchover::SwitchoverProgress;
+use crate::agent_token::LEFT_OUT;
+use crate::message::Message;
+use crate::role_move::RoleMoveProgress;
+use crate::switchover::SwitchoverProgress;
+use crate::syntax::foreign_text::ForeignText;
 
 /// Answer that may have texts of the app.
 pub trait Redact {

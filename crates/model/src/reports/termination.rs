@@ -7,8 +7,8 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::model::finished_run::{FinishedRun, Verdict};
-use crate::model::message::Message;
+use crate::finished_run::{FinishedRun, Verdict};
+use crate::message::Message;
 use crate::reports::history::Row;
 
 /// Reasons of the results that the end of an app can cause.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::agent_status::{AgentStatus, AppFailure, BootState, NativeTimetable, StartupState};
 use super::job_report::JobState;
 use super::queue_report::QueueLimit;
-use crate::agent_config::{OperatorState, Queues};
+use crate::files::agent_config::{OperatorState, Queues};
 use crate::finished_run::ReportedVerdict;
 use crate::problem::{ProblemKind, Severity};
 use crate::redis_edit::EditStep;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::model::job_request::JobSelector;
+use crate::job_request::JobSelector;
 
 const FROM: &str = "2026-11-01T00:00:00Z";
 const TO: &str = "2026-11-08T00:00:00Z";

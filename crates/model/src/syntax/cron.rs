@@ -4,14 +4,12 @@
 //! parses the fields and searches for times without time zones. This module adds validation and time zones. Schedules
 //! tick as they did with cron-parser, the library that `CabloyJS` used.
 
-mod fields;
+pub mod fields;
 mod syntax;
 mod warnings;
 
 use jiff::civil::{Date, DateTime};
 use jiff::{SignedDuration, Timestamp, ToSpan as _, tz::Offset, tz::TimeZone};
-
-pub use self::fields::{Fields, SpecialDay};
 
 /// More than any time zone has ever moved its clocks.
 const CHANGE_MARGIN: SignedDuration = SignedDuration::from_hours(72);
@@ -545,7 +543,7 @@ mod tests {
 
     #[test]
     fn days_with_letters_are_listed_apart_from_the_numbers() {
-        use SpecialDay::{Last, LastOf, LastWeekday, Nearest, Nth};
+        use super::fields::SpecialDay::{Last, LastOf, LastWeekday, Nearest, Nth};
         for (written, expected) in [
             ("0 9 1,15 * MON", &[][..]),
             ("0 9 L * *", &[Last]),

@@ -99,27 +99,8 @@ impl fmt::Display for Duration {
     }
 }
 
-/// Returns the rule that a duration is between `min` and `max`.
-///
-/// CEL knows no days. So the rule reads each day as an hour, and adds the other 23 hours, which are 82,800 seconds.
-#[cfg(feature = "crd")]
-pub(crate) fn between(min: &str, max: &str) -> kube::core::Rule {
-    let hours = "duration(self.replace('d', 'h'))";
-    let seconds = max.parse::<Duration>().map_or(0, |max| max.0.as_secs());
-    let rule = format!(
-        "{hours} >= duration('{min}') && {hours} <= duration('{max}') && (!self.contains('d') || \
-         int(self.find('[0-9]+')) * 82800 + {hours}.getSeconds() <= {seconds})"
-    );
-    let message = match min {
-        "0s" => format!("must be at most {max}"),
-        "1ms" => format!("must be more than 0s, and at most {max}"),
-        _ => format!("must be between {min} and {max}"),
-    };
-    kube::core::Rule::new(rule).message(&*message)
-}
-
 /// The schema limits the length and checks the format, so that the API server explains how to write a duration.
-#[cfg(feature = "crd")]
+#[cfg(feature = "schema")]
 impl schemars::JsonSchema for Duration {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Duration".into()

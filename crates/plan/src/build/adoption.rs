@@ -13,14 +13,15 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use cabloy_crds::{
+use cabloy_crds::resource::redis::DataMove;
+use cabloy_model::{
     adoption::{ClientState, ClientStates, ClientsReport, EarlierSettings, KeptClient},
-    agent_config::{BootFile, RedisClient},
     enums::Framework,
+    files::agent_config::BootFile,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE},
     object_names::CLUSTER_LABEL,
+    redis_client::RedisClient,
     redis_edit::{RoleConnection, named_paths},
-    resource::DataMove,
     role_contents::VONA_ROLES,
     role_move::MovedData,
 };

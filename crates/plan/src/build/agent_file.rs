@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::{
-        AgentFile, App, Election, Incidents, Installation, Notifications, OperatorState, Revision,
-        Workload,
+use cabloy_model::{
+    files::{
+        agent_config::{
+            AgentFile, App, Election, OperatorState, Revision, Workload, incidents::Incidents,
+            installation::Installation, notifications::Notifications,
+        },
+        format::Format,
     },
-    agent_status::StartupState,
-    digest::hex,
-    format::Format,
     names::REDLOCK_ROLE,
+    reports::agent_status::StartupState,
     role_move::RoleMove,
+    syntax::digest::hex,
 };
 
 use super::app_port::{common_port, follows_manifests, is_port_of_other_container, port};

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::UnprobedPort;
-use cabloy_crds::names::DEFAULT_APP_PORT;
+use cabloy_model::files::agent_config::UnprobedPort;
+use cabloy_model::names::DEFAULT_APP_PORT;
 
 use super::{containers, port_detection};
 use crate::{

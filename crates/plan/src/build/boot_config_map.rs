@@ -5,14 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::{BootFile, CommandsFile, to_text},
-    digest::hex,
-    format::Format,
+use cabloy_crds::resource::redis::Role;
+use cabloy_model::{
+    enums::Framework,
+    files::{
+        agent_config::{BootFile, commands::CommandsFile, to_text},
+        format::Format,
+    },
     names::{APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, LEADER_FILE, REDLOCK_ROLE},
     object_names::{INJECTED_FIELDS, boot_prefix},
-    resource::{Framework, Role},
     switchover::{Borrowing, NamedClients},
+    syntax::digest::hex,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
@@ -22,7 +25,7 @@ use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
 macro_rules! scripts {
     (in $folder:literal: $($name:literal),+) => {
-        [$(($name, include_str!(concat!("../../../preload/", $folder, $name)))),+]
+        [$(($name, include_str!(concat!("../../../../preload/", $folder, $name)))),+]
     };
     ($($name:literal),+) => {
         scripts!(in "": $($name),+)

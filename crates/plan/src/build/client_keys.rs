@@ -1,10 +1,10 @@
 //! Decides which keys of a client are copied, and which caches are emptied on the new server.
 
-use cabloy_crds::{
+use cabloy_crds::resource::redis::DataMove;
+use cabloy_model::{
     enums::Framework,
     framework_keys::usual_prefix,
     names::DEFAULT_CONNECTION,
-    resource::DataMove,
     role_contents::{SUMMER_ROLE, Transfer},
     switchover::{NamedClient, SwitchedClient},
 };

@@ -1,6 +1,7 @@
 //! Finds the app among the containers of a workload.
 
-use cabloy_crds::{names::AGENT_PORT, object_names::BOOT_VOLUME, resource::App};
+use cabloy_crds::resource::app::App;
+use cabloy_model::{names::AGENT_PORT, object_names::BOOT_VOLUME};
 use serde_json::Value;
 
 use super::port_detection::{self, declared};

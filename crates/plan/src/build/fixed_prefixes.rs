@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::resource::Framework;
+use cabloy_model::enums::Framework;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use crate::{boot_connections, former, observed::ObservedState, validate::ValidatedCluster};

@@ -3,12 +3,13 @@
 //! The resource does not name these Secrets any more, but the boot `ConfigMap` of older pods does. New pods mount them
 //! under paths with the names of Secret and key. So the client in `leader.json` names the files to mount.
 
-use cabloy_crds::object_names::FORMER_SECRETS_VOLUME;
+use cabloy_model::object_names::FORMER_SECRETS_VOLUME;
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::{AgentFile, RedisClient},
+use cabloy_model::{
+    files::agent_config::AgentFile,
     names::FORMER_SECRETS_DIR,
+    redis_client::RedisClient,
     redis_edit::{Blocks, secret_sources},
 };
 

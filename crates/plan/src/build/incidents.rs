@@ -5,14 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{AgentFile, Incident, Incidents};
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::message;
-use cabloy_crds::native_requests::suspends;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::resource::StartupRun;
-use cabloy_crds::task_id::is_native;
+use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::incidents::{Incident, Incidents};
+use cabloy_model::message;
+use cabloy_model::native_requests::suspends;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::task_id::is_native;
 use jiff::{SignedDuration, Timestamp};
 
 use super::startup_revisions::{TaskInputs, task_revisions};

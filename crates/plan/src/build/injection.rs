@@ -25,10 +25,8 @@ use self::{
 };
 use super::{Blocked, WorkloadNotice};
 
-use cabloy_crds::{
-    object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT},
-    resource::OnRedisChange,
-};
+use cabloy_crds::resource::OnRedisChange;
+use cabloy_model::object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 

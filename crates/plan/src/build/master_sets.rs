@@ -1,13 +1,16 @@
 //! Plans the sets of masters for the election, which change when somebody edits role `redlock`.
 //!
-//! [`cabloy_crds::master_sets`] has the rules. This module passes the observed state to it.
+//! [`cabloy_model::files::master_sets`] has the rules. This module passes the observed state to it.
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::{Election, Installation, RedisClient},
-    master_sets::{self, PolledAgent},
+use cabloy_model::{
+    files::{
+        agent_config::{Election, installation::Installation},
+        master_sets::{self, PolledAgent},
+    },
     names::REDLOCK_ROLE,
+    redis_client::RedisClient,
 };
 use jiff::Timestamp;
 
@@ -65,8 +68,11 @@ pub(super) fn without_abandoned(
 mod tests {
     use std::sync::Arc;
 
-    use cabloy_crds::agent_config::{AgentFile, MasterSet, OrFile};
-    use cabloy_crds::agent_status::{AgentStatus, ElectionStatus, MasterStatus, NextMasters};
+    use cabloy_model::{
+        files::agent_config::{AgentFile, MasterSet},
+        redis_client::OrFile,
+        reports::agent_status::{AgentStatus, ElectionStatus, MasterStatus, NextMasters},
+    };
     use jiff::Timestamp;
     use proptest::prelude::*;
     use serde_json::json;

@@ -1,8 +1,8 @@
 //! Reasons why a workload is not changed, and notices about one that is.
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::{
+use cabloy_model::{
+    message,
+    message::Message,
     names::{AGENT_CONTAINER, AGENT_PORT},
     object_names::INJECT,
     problem::ProblemKind,

@@ -1,10 +1,10 @@
 //! Finds the port of the app in the manifest of its container.
 
 use crate::json::items_of;
-use cabloy_crds::{
-    agent_config::UnprobedPort,
+use cabloy_crds::resource::app::App;
+use cabloy_model::{
+    files::agent_config::UnprobedPort,
     names::{AGENT_PORT, DEFAULT_APP_PORT},
-    resource::App,
 };
 use serde_json::Value;
 

@@ -4,7 +4,7 @@
 //! app and its clients of the termination at the same time. During the pause, the pod still serves while clients remove
 //! it from their endpoints.
 
-use cabloy_crds::resource::Drain;
+use cabloy_crds::resource::app::Drain;
 use serde_json::Value;
 
 use super::WorkloadNotice;

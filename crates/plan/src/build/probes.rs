@@ -1,8 +1,8 @@
-//! Probes of the agent's container. `engine/src/gate.rs` decides when a pod is ready.
+//! Probes of the agent's container. `crates/engine/src/gate.rs` decides when a pod is ready.
 //!
 //! There is no startup probe: the agent listens after milliseconds, and a probe would delay the app by a second.
 
-use cabloy_crds::names::AGENT_CONTAINER;
+use cabloy_model::names::AGENT_CONTAINER;
 use serde_json::{Value, json};
 
 /// Returns the probe that restarts an agent without an answer.

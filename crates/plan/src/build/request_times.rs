@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
 
 use crate::observed::ObservedState;
 

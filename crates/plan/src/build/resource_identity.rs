@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use cabloy_crds::agent_config::Resource;
+use cabloy_model::files::agent_config::Resource;
 
 use crate::{observed::ObservedState, validate::ClusterRef};
 

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile, to_text},
+use cabloy_model::{
     enums::Framework,
-    format,
+    files::{agent_config::to_text, format},
     names::{CLIENT_FILE, DEFAULT_CONNECTION},
     object_names::role_config_map,
+    redis_client::{ClientEndpoint, Endpoint, HostPort, RedisClient, RoleFile},
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 

@@ -13,11 +13,11 @@ mod notices;
 
 use std::mem::discriminant;
 
-use cabloy_crds::{
-    agent_config::{AgentFile, RedisClient},
+use cabloy_model::{
     enums::Framework,
-    master_sets::unix_time,
+    files::{agent_config::AgentFile, master_sets::unix_time},
     names::{BROADCAST_ROLE, QUEUE_ROLE},
+    redis_client::RedisClient,
     redis_edit::{Blocks, RoleConnection},
     role_contents::{RoleContents, SUMMER_ROLE},
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},

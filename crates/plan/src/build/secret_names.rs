@@ -9,9 +9,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_model::{
     names::REDLOCK_ROLE,
+    redis_client::RedisClient,
     redis_edit::{RoleConnection, named_paths},
 };
 

@@ -4,7 +4,9 @@
 //! depends on revisions that Kubernetes has yet to create. This module adds those to the observed
 //! state, and builds the agents' file as the operator then will.
 
-use cabloy_crds::{agent_config::AgentFile, object_names::BOOT_CONFIG_MAP, resource::StartupRun};
+use cabloy_model::{
+    enums::StartupRun, files::agent_config::AgentFile, object_names::BOOT_CONFIG_MAP,
+};
 use kube_core::ResourceExt as _;
 use serde_json::Value;
 

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{AgentFile, OperatorState};
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::task_id::TaskRevision;
+use cabloy_model::files::agent_config::{AgentFile, OperatorState};
+use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::task_id::TaskRevision;
 
 use super::workload_revisions::app_container;
 use crate::observed::{ObservedState, PollResult};

@@ -11,11 +11,11 @@ mod inputs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::{OperatorState, Revision, Startup, Target},
-    agent_status::StartupState,
-    digest::hex,
-    resource::StartupRun,
+use cabloy_model::{
+    enums::StartupRun,
+    files::agent_config::{OperatorState, Revision, Startup, target::Target},
+    reports::agent_status::StartupState,
+    syntax::digest::hex,
     task_id::TaskRevision,
 };
 use jiff::SignedDuration;

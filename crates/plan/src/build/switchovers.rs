@@ -18,9 +18,9 @@ mod stages;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::RedisClient,
-    master_sets::unix_time,
+use cabloy_model::{
+    files::master_sets::unix_time,
+    redis_client::RedisClient,
     role_move::MovedData,
     switchover::{
         ActiveServer, Commit, FinishedSwitchover, GivenUpSwitchover, NamedClients, Stage,

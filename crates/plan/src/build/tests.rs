@@ -5,13 +5,14 @@ mod startups;
 
 use std::{fmt::Write as _, path::Path, sync::Arc};
 
-use cabloy_crds::{
-    agent_config::{AgentFile, LeaderFile, RoleFile},
-    agent_status::{AgentStatus, ElectionStatus, StartupState, StartupStatus},
+use cabloy_model::{
+    files::agent_config::{AgentFile, LeaderFile},
+    redis_client::RoleFile,
+    reports::agent_status::{AgentStatus, ElectionStatus, StartupState, StartupStatus},
 };
 use serde_json::{Value, json};
 
-use cabloy_crds::names::CLIENT_FILE;
+use cabloy_model::names::CLIENT_FILE;
 
 use super::*;
 use crate::{
@@ -36,7 +37,7 @@ pub(super) fn settings() -> Settings {
 
 fn web() -> (WorkloadRef, Option<LiveWorkload>) {
     let reference = WorkloadRef {
-        kind: cabloy_crds::resource::WorkloadKind::Deployment,
+        kind: cabloy_crds::resource::workload::WorkloadKind::Deployment,
         name: "web".into(),
     };
     let live = json!({
@@ -410,7 +411,7 @@ fn a_rerun_task_stays_done_after_its_request_is_removed() {
     let again = |observed: &ObservedState| {
         let mut validated = sound(&everything());
         validated.requests.runs.push((
-            cabloy_crds::request::Request::Rerun("migrate".into(), "a".into()),
+            cabloy_model::request::Request::Rerun("migrate".into(), "a".into()),
             false,
         ));
         agent_file(&build(&validated, observed, &settings()).unwrap())
@@ -594,7 +595,7 @@ fn agents_and_operator_hash_the_files_alike() {
             "\0{}\0{}",
             role.name,
             data(
-                &cabloy_crds::object_names::role_config_map("mall", &role.name),
+                &cabloy_model::object_names::role_config_map("mall", &role.name),
                 CLIENT_FILE
             )
         )

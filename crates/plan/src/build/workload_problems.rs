@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::remedy::Remedy;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_problem::Problem;
 use jiff::SignedDuration;
 
 use crate::{AgentPod, LiveWorkload, ObservedState};
@@ -87,8 +87,8 @@ fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<Message> {
 mod tests {
     use std::sync::Arc;
 
-    use cabloy_crds::agent_status::AgentStatus;
-    use cabloy_crds::resource::WorkloadKind;
+    use cabloy_crds::resource::workload::WorkloadKind;
+    use cabloy_model::reports::agent_status::AgentStatus;
     use serde_json::json;
 
     use super::*;

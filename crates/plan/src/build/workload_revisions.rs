@@ -3,7 +3,7 @@
 //! During a rollout, pods of several revisions run side by side. Their ports and startup tasks may differ, so the
 //! operator needs to know whose revision each is, which image it runs, and whether a newer one replaces it.
 
-use cabloy_crds::agent_config::{FirstSeen, RevisionPosition};
+use cabloy_model::files::agent_config::{FirstSeen, RevisionPosition};
 
 use super::containers;
 use crate::{

@@ -1,6 +1,6 @@
 //! Removal of the injected fields if no boot `ConfigMap` lists them, or somebody has edited them.
 
-use cabloy_crds::{names::BOOT_FILE, object_names::FIELD_MANAGER};
+use cabloy_model::{names::BOOT_FILE, object_names::FIELD_MANAGER};
 
 use super::*;
 

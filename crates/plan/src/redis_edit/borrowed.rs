@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_config::AgentFile,
+use cabloy_model::{
+    files::agent_config::AgentFile,
     redis_edit::{Blocks, RoleConnection, Unverified},
     switchover::{describe_refusal, refusal_timeout},
 };

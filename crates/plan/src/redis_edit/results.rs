@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_status::{AgentStatus, ConnectionTest, Problem},
+use cabloy_model::{
     problem::{ProblemKind, Severity},
     redis_edit::{RoleConnection, TestFailure},
+    reports::{
+        agent_problem::Problem,
+        agent_status::{AgentStatus, ConnectionTest},
+    },
 };
 
 use crate::{

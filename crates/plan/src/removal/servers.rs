@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_config::{BootFile, RedisClient, RoleFile, to_text},
+use cabloy_model::{
     enums::Framework,
+    files::agent_config::{BootFile, to_text},
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
+    redis_client::{RedisClient, RoleFile},
     redis_edit::{named_paths, secret_name},
     role_move::MovedData,
 };

@@ -3,8 +3,8 @@ mod ends;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::agent_status::{AgentStatus, RequestReport};
-use cabloy_crds::object_names::{BACKFILL, RERUN, SUSPEND, TRIGGER};
+use cabloy_model::object_names::{BACKFILL, RERUN, SUSPEND, TRIGGER};
+use cabloy_model::reports::agent_status::{AgentStatus, RequestReport};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -283,8 +283,8 @@ fn a_rerun_stays_open_until_a_deploy_replaces_its_revision() {
 
 #[test]
 fn agents_get_a_request_for_jobs_until_a_leader_has_carried_it_out() {
-    use cabloy_crds::job_request::JobReceipt;
-    use cabloy_crds::object_names::{CANCEL_JOB, REMOVE, RETRY};
+    use cabloy_model::job_request::JobReceipt;
+    use cabloy_model::object_names::{CANCEL_JOB, REMOVE, RETRY};
 
     for (annotation, request) in [
         (RETRY, "mail/TIME"),

@@ -5,13 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{Schedule, Startup};
-use cabloy_crds::names::MAX_PERSON;
-use cabloy_crds::object_names::{BACKFILL, SUSPEND, TRIGGER};
-use cabloy_crds::request::{ALL, ANNOTATIONS, Backfill, MAX_PARTS, Request, Trigger, parts};
-use cabloy_crds::{job_request::JobRequest, task_id::is_native};
-use cabloy_crds::{resource::StartupRun, schedule_state::is_ahead, task_id::TaskId};
+use cabloy_diagnosis::schedule_state::overdue::is_ahead;
 use cabloy_engine::schedule::Timetable;
+use cabloy_model::{
+    enums::StartupRun,
+    files::agent_config::{Schedule, Startup},
+    job_request::JobRequest,
+    names::MAX_PERSON,
+    object_names::{BACKFILL, SUSPEND, TRIGGER},
+    request::{ALL, ANNOTATIONS, Backfill, MAX_PARTS, Request, Trigger, parts},
+    task_id::{TaskId, is_native},
+};
 use jiff::Timestamp;
 
 use super::{ValidationError, request_size};

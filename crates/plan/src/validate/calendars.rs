@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    resource::Calendar,
-    workdays::{Days, Workdays},
-};
+use cabloy_crds::resource::calendar::Calendar;
+use cabloy_model::syntax::workdays::{Days, Workdays};
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
 use super::{ValidatedCluster, ValidationError};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::{CommandTarget, Startup, Target};
-use cabloy_crds::enums::{Gate, StartupRun};
-use cabloy_crds::resource::StartupTask;
+use cabloy_crds::resource::schedule::StartupTask;
+use cabloy_model::enums::{Gate, StartupRun};
+use cabloy_model::files::agent_config::Startup;
+use cabloy_model::files::agent_config::target::{CommandTarget, Target};
 
 use super::{ValidationError, variables::has_kubernetes_variable};
 

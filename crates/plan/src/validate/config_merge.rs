@@ -3,7 +3,8 @@
 //! Some settings, such as `configFrom`, reach a Vona app only through `configMerge`. The user does not have to know
 //! which ones. A value that the user has written always applies.
 
-use cabloy_crds::resource::{CabloyClusterSpec, Framework};
+use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::enums::Framework;
 
 use super::{ClusterRef, ValidatedCluster, resolve_as_written};
 use crate::error::ValidationError;

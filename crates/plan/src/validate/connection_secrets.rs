@@ -2,10 +2,13 @@
 
 use std::net::Ipv6Addr;
 
-use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, SecretFile, TlsFiles},
+use cabloy_crds::resource::{
+    SecretKeyRef,
+    redis::{Connection, Node, Redis, Role, Sentinel, Tls},
+};
+use cabloy_model::{
     names::SECRETS_DIR,
-    resource::{Connection, Node, Redis, Role, SecretKeyRef, Sentinel, Tls},
+    redis_client::{ClientEndpoint, Endpoint, HostPort, OrFile, RedisClient, SecretFile, TlsFiles},
 };
 
 use super::ValidationError;

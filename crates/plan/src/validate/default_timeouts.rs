@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{Schedule, Startup};
-use cabloy_crds::cron;
-use cabloy_crds::enums::{OnTimeout, StartupRun};
+use cabloy_model::enums::{OnTimeout, StartupRun};
+use cabloy_model::files::agent_config::{Schedule, Startup};
+use cabloy_model::syntax::cron;
 use jiff::{Timestamp, tz::TimeZone};
 
 const LONGEST: Duration = Duration::from_hours(24);

@@ -2,11 +2,11 @@
 
 mod startup_flags;
 
-use cabloy_crds::{
-    agent_config::{self, StartupFlags},
+use cabloy_crds::resource::{NativeScheduleHistory, NativeSchedules, app::App};
+use cabloy_model::{
+    files::agent_config::{self, StartupFlags},
     framework_keys::{FrameworkKeys, client_prefix, queue_prefix},
     names::REDLOCK_ROLE,
-    resource::{App, NativeScheduleHistory, NativeSchedules},
 };
 
 use self::startup_flags::guard_roles;
@@ -61,7 +61,7 @@ pub(super) fn resolve(
         .and_then(|client| client.key_prefix.clone())
         .unwrap_or_else(default_prefix);
     Some(agent_config::Guard {
-        requests: cabloy_crds::native_requests::NativeRequests::default(),
+        requests: cabloy_model::native_requests::NativeRequests::default(),
         role: guard_roles.queue.to_owned(),
         prefix: queue_prefix(app_name),
         queue: keys.schedule_queue.to_owned(),

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::{self, OrFile, SecretFile},
+use cabloy_crds::resource::{SecretKeyRef, target::Header};
+use cabloy_model::{
+    files::agent_config,
     names::HEADER_SECRETS_DIR,
-    resource::{Header, SecretKeyRef},
+    redis_client::{OrFile, SecretFile},
 };
 
 use super::{ValidatedCluster, ValidationError};
@@ -18,16 +19,16 @@ pub(super) fn resolve(
     written: &[Header],
     field: &str,
     errors: &mut Vec<ValidationError>,
-) -> Vec<agent_config::Header> {
+) -> Vec<agent_config::target::Header> {
     let headers: Vec<_> = written.iter().map(header).collect();
-    let invalid = agent_config::Header::invalid(&headers);
+    let invalid = agent_config::target::Header::invalid(&headers);
     errors.extend(
         invalid.map(|(index, fix)| ValidationError::invalid(format!("{field}[{index}]"), fix)),
     );
     headers
 }
 
-fn header(written: &Header) -> agent_config::Header {
+fn header(written: &Header) -> agent_config::target::Header {
     let Header {
         name,
         value,
@@ -39,7 +40,7 @@ fn header(written: &Header) -> agent_config::Header {
         }),
         None => OrFile::Value(value.clone().unwrap_or_default()),
     };
-    agent_config::Header {
+    agent_config::target::Header {
         name: name.clone(),
         value,
     }
@@ -61,7 +62,7 @@ pub(super) fn check_secrets(validated: &ValidatedCluster) -> Result<(), Validati
 
 impl ValidatedCluster {
     /// Returns the headers of the app and of all targets.
-    pub fn headers(&self) -> impl Iterator<Item = &agent_config::Header> {
+    pub fn headers(&self) -> impl Iterator<Item = &agent_config::target::Header> {
         agent_config::headers(&self.app, &self.schedules, &self.startups)
     }
 
@@ -74,7 +75,7 @@ impl ValidatedCluster {
     /// Returns name and key of the Secret of each header that has one.
     pub(super) fn header_keys(&self) -> impl Iterator<Item = (&str, &str)> {
         self.headers()
-            .filter_map(agent_config::Header::file)
+            .filter_map(agent_config::target::Header::file)
             .filter_map(|path| {
                 let (folder, key) = path.rsplit_once('/')?;
                 let (_, name) = folder.rsplit_once('/')?;

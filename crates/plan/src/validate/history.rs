@@ -1,6 +1,7 @@
 //! Fills in the defaults of the history.
 
-use cabloy_crds::{agent_config::RunHistory, duration::Duration, resource::History};
+use cabloy_crds::resource::history::History;
+use cabloy_model::{files::agent_config::history::RunHistory, syntax::duration::Duration};
 
 pub(super) fn resolve(written: Option<&History>) -> RunHistory {
     let default = RunHistory::default();

@@ -1,10 +1,10 @@
 //! Validates the receivers of notifications.
 
-use cabloy_crds::{
-    agent_config,
-    enums::ReceiverType,
-    resource::{Notifications, Receiver, Schedule},
+use cabloy_crds::resource::{
+    notifications::{Notifications, Receiver},
+    schedule::Schedule,
 };
+use cabloy_model::{enums::ReceiverType, files::agent_config};
 
 use super::ValidationError;
 use crate::error::{shortened, some_of};
@@ -13,7 +13,7 @@ pub(super) fn resolve(
     written: &Notifications,
     schedules: &[Schedule],
     errors: &mut Vec<ValidationError>,
-) -> agent_config::Notifications {
+) -> agent_config::notifications::Notifications {
     let Notifications {
         secret_ref,
         language,
@@ -27,10 +27,12 @@ pub(super) fn resolve(
     let receivers = receivers
         .iter()
         .map(|written| receiver(written, &names, errors));
-    agent_config::Notifications {
+    agent_config::notifications::Notifications {
         secret: Some(secret_ref.name.clone()),
         language: language.unwrap_or_default(),
-        environment: environment.as_deref().map(cabloy_crds::one_line::one_line),
+        environment: environment
+            .as_deref()
+            .map(cabloy_model::syntax::one_line::one_line),
         dashboard: None,
         test: None,
         receivers: receivers.collect(),
@@ -41,7 +43,7 @@ fn receiver(
     written: &Receiver,
     names: &[&str],
     errors: &mut Vec<ValidationError>,
-) -> agent_config::Receiver {
+) -> agent_config::notifications::Receiver {
     let Receiver {
         name,
         kind,
@@ -66,7 +68,7 @@ fn receiver(
         refuse("a heartbeat says only that the leader lives: remove it".to_owned());
     } else if let Some(unknown) = schedules
         .iter()
-        .find(|name| !names.contains(&name.as_str()) && !cabloy_crds::task_id::is_native(name))
+        .find(|name| !names.contains(&name.as_str()) && !cabloy_model::task_id::is_native(name))
     {
         // With a mistyped name, the receiver would silently get no messages.
         let unknown = shortened(unknown);
@@ -75,7 +77,7 @@ fn receiver(
             "there is no schedule {unknown:?}: write one of {names}"
         ));
     }
-    agent_config::Receiver {
+    agent_config::notifications::Receiver {
         name,
         kind,
         schedules,

@@ -1,10 +1,11 @@
 //! Resolves where the agents count the queues of the app.
 
-use cabloy_crds::framework_keys::queue_prefix;
-use cabloy_crds::{
-    agent_config,
+use cabloy_crds::resource::{CabloyClusterSpec, queues::Queues};
+use cabloy_model::{
+    enums::Framework,
+    files::agent_config,
+    framework_keys::queue_prefix,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
-    resource::{CabloyClusterSpec, Framework, Queues},
 };
 
 use super::{ResolvedRole, ValidationError, roles::has_one_connection};

@@ -1,11 +1,12 @@
 //! Resolves which keys belong to which role, so that the leader can report which role fills a server.
 
-use cabloy_crds::framework_keys::{LIMITER_PREFIXES, bull_prefix, client_prefix};
-use cabloy_crds::{
-    agent_config::Queues,
+use cabloy_crds::resource::CabloyClusterSpec;
+use cabloy_model::{
+    enums::Framework,
+    files::agent_config::Queues,
+    framework_keys::{LIMITER_PREFIXES, bull_prefix, client_prefix},
     names::{QUEUE_ROLE, REDLOCK_ROLE},
-    redis_load::RedisLoad,
-    resource::{CabloyClusterSpec, Framework},
+    reports::redis_load::RedisLoad,
     role_contents::VONA_ROLES,
 };
 

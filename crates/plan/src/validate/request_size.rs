@@ -1,9 +1,9 @@
 //! Finds the requests for runs that do not fit into the agents' file. Each shard has a copy of its requests.
 
-use cabloy_crds::task_id::TaskId;
-use cabloy_crds::{
-    agent_config::{Schedule, Startup},
+use cabloy_model::{
+    files::agent_config::{Schedule, Startup},
     request::Request,
+    task_id::TaskId,
 };
 use std::collections::BTreeSet;
 

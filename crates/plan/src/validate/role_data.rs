@@ -1,10 +1,11 @@
 //! Resolves which data moves when the server of a role changes.
 
-use cabloy_crds::{
-    agent_config::Keyspace,
-    framework_keys::{broadcast_channel, queue_prefix, usual_prefix},
+use cabloy_crds::resource::{CabloyClusterSpec, app::App, redis::DataMove};
+use cabloy_model::{
+    enums::Framework,
+    files::agent_config::installation::Keyspace,
+    framework_keys::{self, broadcast_channel, usual_prefix},
     names::{BROADCAST_ROLE, CACHE_ROLE, DEFAULT_CONNECTION, KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
-    resource::{App, CabloyClusterSpec, DataMove, Framework},
     role_move::{MovedData, Ownership},
 };
 
@@ -105,7 +106,7 @@ pub(super) fn queue_prefix(
 ) -> Option<(String, Ownership)> {
     if spec.app.framework != Framework::Generic {
         return serves_as(&spec.app, name, QUEUE_ROLE)
-            .then(|| (queue_prefix(app_name), Ownership::Declared));
+            .then(|| (framework_keys::queue_prefix(app_name), Ownership::Declared));
     }
     let replaces_queue_role =
         name == DEFAULT_CONNECTION && roles.iter().all(|role| role.name != QUEUE_ROLE);

@@ -3,11 +3,18 @@
 use std::collections::BTreeMap;
 
 use cabloy_crds::{
-    agent_config::{ClientEndpoint, Endpoint, RedisClient, RoleFile},
     former::Former,
+    resource::{
+        CabloyClusterSpec,
+        app::App,
+        redis::{Connection, Redis, Role},
+    },
+};
+use cabloy_model::{
+    enums::Framework,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
+    redis_client::{ClientEndpoint, Endpoint, RedisClient, RoleFile},
     redis_edit::{RoleConnection, named_path},
-    resource::{App, CabloyClusterSpec, Connection, Framework, Redis, Role},
     role_contents::{CABLOY4_ROLES, VONA_ROLES},
 };
 

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    agent_config, cron,
-    duration::Duration,
+use cabloy_crds::resource::{
+    CabloyClusterSpec,
+    retry::RetrySpec,
+    schedule::{CatchUp, Schedule, StartupTask},
+};
+use cabloy_model::{
     enums::CatchUpPolicy,
-    resource::{CabloyClusterSpec, CatchUp, Schedule, StartupTask},
-    retry::{Retry, RetrySpec},
-    workdays::Workdays,
+    files::agent_config,
+    retry::Retry,
+    syntax::{cron, duration::Duration, workdays::Workdays},
 };
 
 use super::{

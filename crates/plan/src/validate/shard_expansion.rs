@@ -1,9 +1,9 @@
 //! Expands schedules into their shards. Agents run each shard as a schedule of its own.
 
-use cabloy_crds::{
-    agent_config::{Schedule, Target},
-    json_text::JsonText,
-    resource,
+use cabloy_crds::resource;
+use cabloy_model::{
+    files::agent_config::{Schedule, target::Target},
+    syntax::json_text::JsonText,
 };
 use serde_json::{Map, Value, json};
 
@@ -15,7 +15,7 @@ const MAX_SCHEDULES: usize = 500;
 
 /// Returns the schedules that agents run. It checks the limits first, because too many copies would fill the memory.
 pub(super) fn expand_all(
-    schedules: &[(&resource::Schedule, Schedule)],
+    schedules: &[(&resource::schedule::Schedule, Schedule)],
     errors: &mut Vec<ValidationError>,
 ) -> Vec<Schedule> {
     if let Err(error) = check_limits(schedules) {
@@ -33,7 +33,9 @@ pub(super) fn expand_all(
     expanded
 }
 
-fn check_limits(schedules: &[(&resource::Schedule, Schedule)]) -> Result<(), ValidationError> {
+fn check_limits(
+    schedules: &[(&resource::schedule::Schedule, Schedule)],
+) -> Result<(), ValidationError> {
     let count: usize = schedules
         .iter()
         .map(|(written, _)| written.names().len())
@@ -73,7 +75,7 @@ fn check_limits(schedules: &[(&resource::Schedule, Schedule)]) -> Result<(), Val
 
 /// Returns the schedules that agents run for one schedule of the resource.
 fn expand(
-    written: &resource::Schedule,
+    written: &resource::schedule::Schedule,
     whole: &Schedule,
 ) -> Result<Vec<Schedule>, ValidationError> {
     let Some(total) = written.shards else {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{agent_config::Target, json_text::JsonText};
+use cabloy_model::{files::agent_config::target::Target, syntax::json_text::JsonText};
 use serde::Serialize;
 
 use super::ValidatedCluster;

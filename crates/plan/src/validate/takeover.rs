@@ -1,10 +1,11 @@
 //! Resolves the native schedules that schedules of the resource take over.
 
-use cabloy_crds::{
-    agent_config,
+use cabloy_crds::resource::{app::App, schedule::Schedule};
+use cabloy_model::{
+    enums::Framework,
+    files::agent_config,
     framework_keys::{FrameworkKeys, queue_prefix},
     names::QUEUE_ROLE,
-    resource::{App, Framework, Schedule},
 };
 
 use super::{ResolvedRole, ValidationError};

@@ -1,16 +1,17 @@
 //! Resolves the targets of schedules and startup tasks, with the names that `CabloyJS` uses in Redis.
 
-use cabloy_crds::framework_keys::{
-    CABLOY4, DEFAULT_TENANT, FrameworkKeys, broadcast_channel, queue_prefix,
-};
-use cabloy_crds::{
-    agent_config,
-    names::{BROADCAST_ROLE, DEFAULT_BEAN_PATH, DEFAULT_CONNECTION, QUEUE_ROLE},
-    request_path,
-    resource::{
-        App, Backoff, BeanTarget, BroadcastTarget, Framework, HttpTarget, JobOptions, QueueTarget,
-        StartupTarget, Target,
+use cabloy_crds::resource::{
+    app::App,
+    target::{
+        Backoff, BeanTarget, BroadcastTarget, HttpTarget, JobOptions, QueueTarget, StartupTarget,
+        Target,
     },
+};
+use cabloy_model::{
+    files::agent_config,
+    framework_keys::{CABLOY4, DEFAULT_TENANT, FrameworkKeys, broadcast_channel, queue_prefix},
+    names::{BROADCAST_ROLE, DEFAULT_BEAN_PATH, DEFAULT_CONNECTION, QUEUE_ROLE},
+    syntax::request_path,
 };
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -42,7 +43,7 @@ pub(super) fn of_schedule(
     tenants: Option<&Value>,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> Option<agent_config::Target> {
+) -> Option<agent_config::target::Target> {
     let Target {
         http,
         bean,
@@ -51,7 +52,7 @@ pub(super) fn of_schedule(
         command,
     } = target;
     let tenants = resolve_tenants(tenants, field, errors);
-    if tenants != agent_config::Tenants::default() && bean.is_none() {
+    if tenants != agent_config::target::Tenants::default() && bean.is_none() {
         let instead = if queue.is_some() || broadcast.is_some() {
             "remove it, and write the one tenant as the target's subdomain"
         } else {
@@ -85,7 +86,7 @@ pub(super) fn of_startup(
     target: &StartupTarget,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> Option<agent_config::Target> {
+) -> Option<agent_config::target::Target> {
     let StartupTarget {
         http,
         bean,
@@ -97,7 +98,7 @@ pub(super) fn of_startup(
     if let Some(http) = http {
         return Some(resolve_http(http, field, errors));
     }
-    let tenants = agent_config::Tenants::default();
+    let tenants = agent_config::target::Tenants::default();
     Some(resolve_bean(context, bean.as_ref()?, tenants))
 }
 
@@ -105,7 +106,7 @@ fn resolve_http(
     http: &HttpTarget,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> agent_config::Target {
+) -> agent_config::target::Target {
     let HttpTarget {
         path,
         method,
@@ -113,7 +114,7 @@ fn resolve_http(
         idempotent,
         headers,
     } = http;
-    agent_config::Target::Http(agent_config::HttpTarget {
+    agent_config::target::Target::Http(agent_config::target::HttpTarget {
         // Agents encode it too, but the stored hash of a paused schedule covers this text.
         path: request_path::encode(path),
         method: method.unwrap_or_default(),
@@ -126,10 +127,10 @@ fn resolve_http(
 fn resolve_bean(
     context: &TargetContext,
     bean: &BeanTarget,
-    tenants: agent_config::Tenants,
-) -> agent_config::Target {
+    tenants: agent_config::target::Tenants,
+) -> agent_config::target::Target {
     let BeanTarget { module, name, data } = bean;
-    agent_config::Target::Bean(agent_config::BeanTarget {
+    agent_config::target::Target::Bean(agent_config::target::BeanTarget {
         path: request_path::encode(
             context
                 .app
@@ -149,20 +150,20 @@ fn resolve_tenants(
     written: Option<&Value>,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> agent_config::Tenants {
+) -> agent_config::target::Tenants {
     let Some(written) = written else {
-        return agent_config::Tenants::default();
+        return agent_config::target::Tenants::default();
     };
     let field = field("tenants");
-    let Ok(tenants) = agent_config::Tenants::deserialize(written) else {
+    let Ok(tenants) = agent_config::target::Tenants::deserialize(written) else {
         errors.push(ValidationError::invalid(
             field,
             "must be Default, All, or a list of subdomains such as [north, south]: remove it \
              for Default",
         ));
-        return agent_config::Tenants::default();
+        return agent_config::target::Tenants::default();
     };
-    if let agent_config::Tenants::Listed(list) = &tenants {
+    if let agent_config::target::Tenants::Listed(list) = &tenants {
         if list.is_empty() || list.len() > MAX_TENANTS {
             errors.push(ValidationError::invalid(
                 field.clone(),
@@ -191,7 +192,7 @@ fn resolve_queue(
     queue: &QueueTarget,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> Option<agent_config::Target> {
+) -> Option<agent_config::target::Target> {
     let QueueTarget {
         module,
         queue_name,
@@ -214,32 +215,34 @@ fn resolve_queue(
     };
     let keys = FrameworkKeys::of(context.app.framework).unwrap_or(&CABLOY4);
     let queue = keys.queue_name(tenant, module, queue_name);
-    Some(agent_config::Target::Queue(agent_config::QueueTarget {
-        role,
-        prefix: queue_prefix(context.app_name),
-        queue,
-        module: module.clone(),
-        queue_name: queue_name.clone(),
-        queue_name_sub: queue_name_sub.clone(),
-        job_name: job_name.clone(),
-        subdomain,
-        data: data.clone(),
-        options,
-    }))
+    Some(agent_config::target::Target::Queue(
+        agent_config::target::QueueTarget {
+            role,
+            prefix: queue_prefix(context.app_name),
+            queue,
+            module: module.clone(),
+            queue_name: queue_name.clone(),
+            queue_name_sub: queue_name_sub.clone(),
+            job_name: job_name.clone(),
+            subdomain,
+            data: data.clone(),
+            options,
+        },
+    ))
 }
 
-fn resolve_job_options(options: &JobOptions) -> agent_config::JobOptions {
+fn resolve_job_options(options: &JobOptions) -> agent_config::target::JobOptions {
     let JobOptions {
         attempts,
         backoff,
         remove_on_complete,
         remove_on_fail,
     } = options;
-    agent_config::JobOptions {
+    agent_config::target::JobOptions {
         attempts: attempts.and_then(|attempts| u32::try_from(attempts).ok()),
         backoff: backoff
             .as_ref()
-            .map(|Backoff { kind, delay }| agent_config::Backoff {
+            .map(|Backoff { kind, delay }| agent_config::target::Backoff {
                 kind: kind.unwrap_or_default(),
                 delay: delay.as_millis(),
             }),
@@ -253,7 +256,7 @@ fn resolve_broadcast(
     broadcast: &BroadcastTarget,
     field: &impl Field,
     errors: &mut Vec<ValidationError>,
-) -> Option<agent_config::Target> {
+) -> Option<agent_config::target::Target> {
     let BroadcastTarget {
         module,
         broadcast_name,
@@ -263,8 +266,8 @@ fn resolve_broadcast(
     let field = |part: &str| field(&format!("target.broadcast{part}"));
     let subdomain = subdomain.clone().unwrap_or_default();
     let role = role(context, BROADCAST_ROLE, field(""), errors)?;
-    Some(agent_config::Target::Broadcast(
-        agent_config::BroadcastTarget {
+    Some(agent_config::target::Target::Broadcast(
+        agent_config::target::BroadcastTarget {
             role,
             channel: broadcast_channel(context.app_name),
             module: module.clone(),

@@ -2,11 +2,10 @@ mod advice;
 mod beyond_schema;
 mod sizes;
 
-use cabloy_crds::{
-    CabloyCluster,
-    agent_config::{OrFile, RedisClient},
-    enums::TenantSet,
-    resource::{CatchUpPolicy, Gate, Overlap, SecretKeyRef},
+use cabloy_crds::resource::{CabloyCluster, SecretKeyRef};
+use cabloy_model::{
+    enums::{CatchUpPolicy, Gate, Overlap, TenantSet},
+    redis_client::{OrFile, RedisClient},
 };
 use serde_json::{Value, json};
 
@@ -82,12 +81,12 @@ fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
 #[test]
 fn the_operator_accepts_every_example() {
     for text in [
-        include_str!("../../../examples/full.yaml"),
-        include_str!("../../../examples/managed-redis.yaml"),
-        include_str!("../../../examples/minimal.yaml"),
-        include_str!("../../../examples/sentinel.yaml"),
-        include_str!("../../../examples/shop.yaml"),
-        include_str!("../../../examples/three-masters.yaml"),
+        include_str!("../../../../examples/full.yaml"),
+        include_str!("../../../../examples/managed-redis.yaml"),
+        include_str!("../../../../examples/minimal.yaml"),
+        include_str!("../../../../examples/sentinel.yaml"),
+        include_str!("../../../../examples/shop.yaml"),
+        include_str!("../../../../examples/three-masters.yaml"),
     ] {
         let cluster: CabloyCluster = serde_yaml::from_str(text).unwrap();
         resolve(&identity(), &cluster.spec).unwrap();
@@ -387,7 +386,7 @@ fn warm_up(spec: &Value) -> Option<(Vec<String>, Vec<String>)> {
         .startups
         .into_iter()
         .find_map(|task| match task.target {
-            agent_config::Target::WarmUp(target) => {
+            agent_config::target::Target::WarmUp(target) => {
                 assert_eq!(
                     (task.name.as_str(), task.run, task.gate),
                     ("warm-up", StartupRun::OncePerPod, Gate::Ready)
@@ -1058,7 +1057,7 @@ fn defaults_are_filled_in() {
 
 #[test]
 fn targets_have_the_names_that_their_framework_uses() {
-    let targets = |app: &Value, subdomain: &str| -> Vec<agent_config::Target> {
+    let targets = |app: &Value, subdomain: &str| -> Vec<agent_config::target::Target> {
         let queue = json!({ "module": "shop-report", "queueName": "render", "subdomain": subdomain, "data": { "a": 1 } });
         let broadcast =
             json!({ "module": "shop-report", "broadcastName": "reload", "subdomain": subdomain });
@@ -1078,8 +1077,8 @@ fn targets_have_the_names_that_their_framework_uses() {
     };
     let named = |app: &Value, subdomain: &str| match &targets(app, subdomain)[..] {
         [
-            agent_config::Target::Queue(queue),
-            agent_config::Target::Broadcast(broadcast),
+            agent_config::target::Target::Queue(queue),
+            agent_config::target::Target::Broadcast(broadcast),
         ] => {
             assert_eq!(
                 (&*queue.prefix, &*broadcast.channel),
@@ -1134,8 +1133,8 @@ fn beans_are_run_by_the_module_of_the_app_for_the_tenants_that_are_named() {
             validated.startups[0].target.clone(),
         ];
         let [
-            agent_config::Target::Bean(schedule),
-            agent_config::Target::Bean(startup),
+            agent_config::target::Target::Bean(schedule),
+            agent_config::target::Target::Bean(startup),
         ] = targets
         else {
             panic!("{targets:?}")
@@ -1147,7 +1146,7 @@ fn beans_are_run_by_the_module_of_the_app_for_the_tenants_that_are_named() {
         assert_eq!(schedule.data, Some(json!({ "limit": 10 }).into()));
         assert_eq!(
             (&schedule.path, &startup.tenants),
-            (&startup.path, &agent_config::Tenants::default())
+            (&startup.path, &agent_config::target::Tenants::default())
         );
         (schedule.path, schedule.tenants)
     };
@@ -1155,19 +1154,22 @@ fn beans_are_run_by_the_module_of_the_app_for_the_tenants_that_are_named() {
     let (path, tenants) = of(cabloy4.clone(), json!(null));
     assert_eq!(
         (&*path, tenants),
-        ("/api/cabloy/agent/run", agent_config::Tenants::default())
+        (
+            "/api/cabloy/agent/run",
+            agent_config::target::Tenants::default()
+        )
     );
     assert_eq!(
         of(cabloy4.clone(), json!("Default")).1,
-        agent_config::Tenants::default()
+        agent_config::target::Tenants::default()
     );
     assert_eq!(
         of(cabloy4.clone(), json!("All")).1,
-        agent_config::Tenants::Set(TenantSet::All)
+        agent_config::target::Tenants::Set(TenantSet::All)
     );
     assert_eq!(
         of(cabloy4, json!(["", "north"])).1,
-        agent_config::Tenants::Listed(vec![String::new(), "north".into()])
+        agent_config::target::Tenants::Listed(vec![String::new(), "north".into()])
     );
     let vona = json!({ "name": "shop", "framework": "vona", "beanPath": "/v1/cabloy/agent/run" });
     assert_eq!(of(vona, json!(null)).0, "/v1/cabloy/agent/run");

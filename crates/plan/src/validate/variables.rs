@@ -1,6 +1,7 @@
 //! Finds `$(NAME)` in targets. Kubelet replaces it in a `CronJob`, from which people copy theirs, and agents do not.
 
-use cabloy_crds::agent_config::{Header, OrFile, Target};
+use cabloy_model::files::agent_config::target::{Header, Target};
+use cabloy_model::redis_client::OrFile;
 
 use super::ValidatedCluster;
 

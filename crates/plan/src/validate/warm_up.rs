@@ -2,10 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::{BeanTarget, Retry, Schedule, Startup, Target, Tenants, WarmUpTarget},
+use cabloy_crds::resource::app::App;
+use cabloy_model::{
+    enums::{Gate, StartupRun},
+    files::agent_config::{
+        Schedule, Startup,
+        target::{BeanTarget, Target, Tenants, WarmUpTarget},
+    },
     names::WARM_UP,
-    resource::{App, Gate, StartupRun},
+    retry::Retry,
 };
 
 /// Timeout of an attempt in milliseconds. A tenant creates its tables at its first start, which takes time.

@@ -1,6 +1,6 @@
 //! Warns of schedules whose author probably means something else. A warning does not change how a schedule runs.
 
-use cabloy_crds::{
+use cabloy_model::syntax::{
     cron::{self, Cron},
     workdays::Workdays,
 };

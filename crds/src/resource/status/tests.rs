@@ -2,8 +2,8 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::model::finished_run::Verdict;
-use crate::reports::agent_status;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::reports::agent_status;
 
 const TICK: &str = "2026-11-01T03:00:00Z";
 const NEXT: &str = "2026-11-02T03:00:00Z";

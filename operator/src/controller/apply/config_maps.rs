@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
+use cabloy_model::{
     names::{BOOT_FILE, CLIENT_FILE},
     object_names::{CLUSTER_LABEL, FIELD_MANAGER, boot_prefix},
 };

@@ -3,8 +3,9 @@
 //! Kubelet updates the files of a mounted `ConfigMap` only after about a minute, unless the pod itself changes. So the
 //! operator writes the hash of the agents' files into an annotation of each pod that has an older one.
 
-use cabloy_crds::{
-    digest::hex, object_names::CONFIG_SYNCED, role_move::RoleMove, switchover::SwitchoverState,
+use cabloy_model::{
+    object_names::CONFIG_SYNCED, role_move::RoleMove, switchover::SwitchoverState,
+    syntax::digest::hex,
 };
 use cabloy_plan::AgentPod;
 use futures::StreamExt as _;

@@ -3,7 +3,7 @@
 //! A manager loses a field when another one changes or removes it. So a field that the operator owns has the value
 //! that the operator last applied. Comparing values would not work: the API server and webhooks rewrite them.
 
-use cabloy_crds::object_names::FIELD_MANAGER;
+use cabloy_model::object_names::FIELD_MANAGER;
 use cabloy_plan::LiveWorkload;
 use serde_json::{Map, Value, json};
 

@@ -1,10 +1,10 @@
 //! Removes the injected fields from workloads, as far as [`plan_removal`] allows.
 
-use cabloy_crds::{
-    format::Format,
+use cabloy_crds::resource::DeletionPolicy;
+use cabloy_model::{
+    files::format::Format,
     names::BOOT_FILE,
     object_names::{CLAIMED_BY, CLUSTER_LABEL, FIELD_MANAGER, KEPT_SETTINGS, ON_DELETION},
-    resource::DeletionPolicy,
 };
 use cabloy_plan::{
     ClusterRef, InjectedFields, LiveWorkload, ObservedState, Removal, WorkloadRef, plan_removal,

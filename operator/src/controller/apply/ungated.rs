@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cabloy_crds::object_names::FIELD_MANAGER;
+use cabloy_model::object_names::FIELD_MANAGER;
 use cabloy_plan::ungated::{Decision, decide};
 use cabloy_plan::{ClusterRef, ObservedState, UngatedRevision, ValidatedCluster};
 use futures::future::join_all;

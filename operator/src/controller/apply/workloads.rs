@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use cabloy_crds::{
-    digest::hex,
+use cabloy_model::{
     object_names::{FIELD_MANAGER, KEPT_SETTINGS},
+    syntax::digest::hex,
 };
 use cabloy_plan::{
     Blocked, ClusterRef, LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef, earlier_release,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::termination::Termination;
+use cabloy_model::reports::termination::Termination;
 use cabloy_plan::pod_fault::{self, MAX_BACKOFF};
 use cabloy_plan::terminations::termination_of;
 use cabloy_plan::{AgentPod, PollResult};

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
-    object_names::{BOOT_CONFIG_MAP, ROLLOUT_HASH},
-    resource::WorkloadKind,
-};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::object_names::{BOOT_CONFIG_MAP, ROLLOUT_HASH};
 use cabloy_plan::items_of;
 use cabloy_plan::{ClusterRef, LiveWorkload, ObservedRevision, WorkloadRef};
 use k8s_openapi::api::apps::v1::{ControllerRevision, ReplicaSet};

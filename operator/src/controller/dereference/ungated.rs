@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{object_names::CLUSTER_LABEL, resource::WorkloadKind};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::object_names::CLUSTER_LABEL;
 use cabloy_plan::ungated::gating_tasks;
 use cabloy_plan::{
     AgentPod, LiveWorkload, ObservedRevision, ObservedState, UngatedPod, UngatedRevision,

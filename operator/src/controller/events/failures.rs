@@ -6,11 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::finished_run::ReportedVerdict;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::resource::{ScheduleStatus, StartupStatus};
+use cabloy_crds::resource::status::{CabloyClusterStatus, ScheduleStatus, StartupStatus};
+use cabloy_model::finished_run::ReportedVerdict;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::StartupState;
 use jiff::Timestamp;
 
 /// Minimum interval between two reports for a resource. Failures in between are combined.

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::diagnosis::reported::{self, Report};
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::{Place, Remedy};
-use cabloy_crds::{
-    CabloyClusterStatus,
-    agent_status::{self, AgentStatus, StartupState},
+use cabloy_crds::resource::status::{CabloyClusterStatus, LeaderStatus, StartupStatus};
+use cabloy_diagnosis::finding::reported::{self, Report};
+use cabloy_model::{
+    message,
+    message::Message,
     names::AGENT_PORT,
     problem::ProblemKind,
-    resource::{LeaderStatus, StartupStatus},
+    remedy::{Place, Remedy},
+    reports::agent_status::{self, AgentStatus, StartupState},
 };
 use cabloy_plan::pod_fault::MAX_BACKOFF;
 use cabloy_plan::{
@@ -19,7 +18,7 @@ use cabloy_plan::{
 };
 
 use super::native_schedules;
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Returns the pods whose agents should answer.
 pub(super) fn expected(observed: &ObservedState) -> impl Iterator<Item = &AgentPod> {

@@ -2,9 +2,8 @@
 //!
 //! Kubernetes has no such list: a rollback reuses an old `ReplicaSet`, and Events expire after an hour.
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::names::DEFAULT_CONNECTION;
-use cabloy_crds::resource::{ChangeStatus, RoleStatus};
+use cabloy_crds::resource::status::{CabloyClusterStatus, ChangeStatus, RoleStatus};
+use cabloy_model::names::DEFAULT_CONNECTION;
 use cabloy_plan::{ObservedRevision, ObservedState};
 use jiff::Timestamp;
 
@@ -119,7 +118,7 @@ fn drop_oldest(changes: &mut Vec<ChangeStatus>, observed: &ObservedState) {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::resource::WorkloadKind;
+    use cabloy_crds::resource::workload::WorkloadKind;
     use cabloy_plan::{LiveWorkload, WorkloadRef};
     use serde_json::json;
 

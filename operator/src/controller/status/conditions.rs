@@ -6,11 +6,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::{ConditionStatus, ConditionType, ProblemKind, Severity, Trait};
-use cabloy_crds::remedy::Place;
+use cabloy_crds::resource::status::CabloyClusterStatus;
+use cabloy_diagnosis::finding::Finding;
+use cabloy_model::condition::{ConditionStatus, ConditionType};
+use cabloy_model::message::Message;
+use cabloy_model::problem::{ProblemKind, Severity, Trait};
+use cabloy_model::remedy::Place;
 use cabloy_plan::{ClusterRef, ObservedState};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};

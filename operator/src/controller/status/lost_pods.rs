@@ -3,11 +3,11 @@
 //! A terminating pod normally ends within its grace period, so the other findings leave it out. On a node that has lost
 //! the API server it runs on, and gets no edit any more. On a node without power, its runs stay open.
 
-use cabloy_crds::message;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::message;
+use cabloy_model::problem::ProblemKind;
 use cabloy_plan::{AgentPod, ObservedState, PollResult};
 
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Returns a problem for each such pod that leads or has an open run.
 pub(super) fn findings(observed: &ObservedState) -> impl Iterator<Item = Finding> {

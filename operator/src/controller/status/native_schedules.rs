@@ -1,9 +1,7 @@
 //! Fills `status.nativeSchedules` from the leader's report on the guard. It sets no condition.
 
-use cabloy_crds::{
-    agent_status::AgentStatus,
-    resource::{NativeSchedulesStatus, RestoredScheduleStatus},
-};
+use cabloy_crds::resource::status::{NativeSchedulesStatus, RestoredScheduleStatus};
+use cabloy_model::reports::agent_status::AgentStatus;
 
 /// Returns the guard's state as the leader reports it.
 pub(super) fn summary(status: &AgentStatus) -> Option<NativeSchedulesStatus> {

@@ -3,11 +3,11 @@
 //! `kubectl rollout undo` can bring such an agent back. It may ignore parts of the resource, and nothing else would
 //! show that.
 
-use cabloy_crds::agent_version::OLDEST_AGENT;
-use cabloy_crds::diagnosis::Finding;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
+use cabloy_diagnosis::finding::Finding;
+use cabloy_model::agent_version::OLDEST_AGENT;
+use cabloy_model::message;
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
 use cabloy_plan::{ObservedState, ValidatedCluster, agent_update_advice};
 
 use super::agents::answers;

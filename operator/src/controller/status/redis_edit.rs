@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks};
+use cabloy_model::{object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks};
 use cabloy_plan::ValidatedCluster;
 use jiff::{SignedDuration, Timestamp};
 
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Grace period in which a failed test is not an error yet. The same deploy may have created the server, which is
 /// still starting, and deploy tools give up at the first error.

@@ -1,14 +1,10 @@
 //! Reports the move of the election to other masters.
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::{
-    agent_config::{MasterSet, RedisClient},
-    agent_status::ElectionStatus,
-    names::REDLOCK_ROLE,
-    object_names::ABANDON_MOVE,
-    resource::RedlockMoveStatus,
+use cabloy_crds::resource::status::RedlockMoveStatus;
+use cabloy_model::{
+    files::agent_config::MasterSet, message, message::Message, names::REDLOCK_ROLE,
+    object_names::ABANDON_MOVE, redis_client::RedisClient, remedy::Remedy,
+    reports::agent_status::ElectionStatus,
 };
 use cabloy_plan::{ObservedState, PollResult, RedisEdit, ValidatedCluster};
 
@@ -156,10 +152,13 @@ fn waits_for_agents(
 mod tests {
     use std::{sync::Arc, time::Duration};
 
-    use cabloy_crds::{
-        CabloyClusterStatus,
-        agent_status::{AgentStatus, MasterStatus, NextMasters, Problem},
+    use cabloy_crds::resource::status::CabloyClusterStatus;
+    use cabloy_model::{
         problem::ProblemKind,
+        reports::{
+            agent_problem::Problem,
+            agent_status::{AgentStatus, MasterStatus, NextMasters},
+        },
     };
     use cabloy_plan::AgentPod;
     use serde_json::json;
@@ -251,7 +250,7 @@ mod tests {
         let silent = PollResult::Failed("no connection".into());
         observed.reports.insert("web-1".into(), silent);
         let message = redlock_move(&observed).unwrap().message;
-        let commands = message.commands(&cabloy_crds::remedy::Place::of_app("prod", "shop"));
+        let commands = message.commands(&cabloy_model::remedy::Place::of_app("prod", "shop"));
         assert!(
             commands[0].ends_with("abandon-move=redlock/2 --namespace prod"),
             "{commands:?}"

@@ -3,15 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::{
+use cabloy_crds::resource::{
+    redis::DataMove,
+    status::{RedlockMoveStatus, RoleMoveStatus},
+};
+use cabloy_model::{
+    condition::{ConditionStatus, ConditionType},
     enums::Framework,
+    message,
+    message::Message,
     names::QUEUE_ROLE,
     object_names::{ABANDON_MOVE, CONFIRM_MOVE, role_config_map},
-    problem::{ConditionStatus, ConditionType, ProblemKind},
-    resource::{DataMove, RedlockMoveStatus, RoleMoveStatus},
+    problem::ProblemKind,
+    remedy::Remedy,
     role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, RoleMove},
     switchover::FinishedSwitchover,
 };
@@ -21,7 +25,7 @@ use cabloy_plan::{
 
 use super::conditions::{Draft, draft};
 use super::{agents::lost_pod_advice, stuck_rollout::stuck_pod};
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Returns the open moves and their findings.
 pub(super) fn role_moves(

@@ -2,22 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::message;
-use cabloy_crds::native_requests::suspends;
-use cabloy_crds::schedule_view::{Evaluated, ScheduleView};
-use cabloy_crds::task_id::{TaskId, is_native};
-use cabloy_crds::{
-    CabloyClusterStatus,
-    agent_config::Schedule,
-    agent_status::{self, FinishedRun},
-    problem::ProblemKind,
-    resource::{RequestStatus, ScheduleStatus},
+use cabloy_crds::resource::status::{CabloyClusterStatus, RequestStatus, ScheduleStatus};
+use cabloy_diagnosis::{
     schedule_state::{self, Evidence, Health, ScheduleHealth, evaluate},
+    schedule_view::{Evaluated, ScheduleView},
+};
+use cabloy_model::{
+    files::agent_config::Schedule,
+    finished_run::FinishedRun,
+    message,
+    native_requests::suspends,
+    problem::ProblemKind,
+    reports::agent_status,
+    task_id::{TaskId, is_native},
 };
 use cabloy_plan::ObservedState;
 use jiff::Timestamp;
 
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Name and state of a shard, or of a schedule without shards.
 struct Shard<'a>(&'a str, ScheduleHealth);

@@ -3,10 +3,8 @@
 //! If a workload was broken before the edit, its new pod never becomes ready, so Kubernetes never removes the old one.
 //! Jobs on the old server then wait without a worker.
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::{master_sets::unix_time, resource::WorkloadKind};
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::{files::master_sets::unix_time, message, message::Message, remedy::Remedy};
 use cabloy_plan::{AgentPod, ObservedState, PollResult};
 
 use super::agents::is_outdated;

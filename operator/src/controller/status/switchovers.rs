@@ -1,13 +1,12 @@
 //! Reports switchovers: what an open one waits for, and the pause of a finished one.
 
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::{
-    CabloyClusterStatus,
+use cabloy_crds::resource::status::{CabloyClusterStatus, RoleMoveStatus, SwitchoverStatus};
+use cabloy_model::{
+    message,
+    message::Message,
     names::BROADCAST_ROLE,
     object_names::{ABANDON_MOVE, CONFIRM_MOVE},
     problem::ProblemKind,
-    resource::{RoleMoveStatus, SwitchoverStatus},
     switchover::{
         DEAD_AFTER, Delay, FinishedSwitchover, Outage, OutageCause, Stage, Switchover,
         SwitchoverState,
@@ -17,7 +16,7 @@ use cabloy_plan::{AgentPod, ObservedState, SwitchoverReports, ValidatedCluster, 
 
 use super::role_moves::{count, request, waiting_for};
 use super::stuck_rollout::stuck_pod;
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Time for which a server may restart or fail over before that is a problem.
 const SHORT_OUTAGE_SECS: u64 = 10;

@@ -5,16 +5,20 @@ mod switchovers;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use cabloy_crds::{
-    agent_status::{
-        self, AgentStatus, ElectionStatus, FinishedRun, MasterStatus, NextMasters, Problem,
-        SigningStatus, StartupState, Verdict,
-    },
+use cabloy_crds::resource::{status::ScheduleStatus, workload::WorkloadKind};
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_model::{
+    finished_run::{FinishedRun, Verdict},
     object_names::BOOT_CONFIG_MAP,
     problem::Severity,
-    resource::{ScheduleStatus, WorkloadKind},
+    reports::{
+        agent_problem::Problem,
+        agent_status::{
+            self, AgentStatus, ElectionStatus, MasterStatus, NextMasters, SigningStatus,
+            StartupState,
+        },
+    },
     role_move::{RoleMove, RoleMoveProgress},
-    schedule_state::Health,
 };
 use cabloy_plan::{
     AgentPod, Blocked, LiveWorkload, PollResult, RoleMoves, WorkloadNotice, WorkloadRef,
@@ -311,7 +315,7 @@ fn a_past_incident_does_not_hide_that_there_is_no_pod() {
     let spec = scheduled(&["tick"]);
     let problem = json!({ "reason": "StartupBypassed", "message": "a pod was early" });
     let incident = json!({ "uid": "a", "until": "2100-01-01T00:00:00Z", "problem": problem });
-    let mut file: cabloy_crds::agent_config::AgentFile = serde_json::from_value(json!({
+    let mut file: cabloy_model::files::agent_config::AgentFile = serde_json::from_value(json!({
         "cluster": "prod/shop",
         "app": { "name": "shop", "framework": "generic", "port": 7002, "health": { "tcp": {} } },
         "election": { "ttlMs": 3000 },
@@ -595,7 +599,7 @@ fn a_warning_is_shown_and_leaves_the_resource_ready() {
         .iter()
         .filter(|kind| kind.condition().is_reported_by_agents())
         // The operator finds these in the leader's report, and not in its list of problems.
-        .filter(|kind| kind.source() != cabloy_crds::problem::Source::Schedule)
+        .filter(|kind| kind.source() != cabloy_model::problem::Source::Schedule)
     {
         let agent = AgentStatus {
             problems: vec![problem(*kind, "")],
@@ -612,7 +616,7 @@ fn a_warning_is_shown_and_leaves_the_resource_ready() {
         );
         assert_eq!(
             message(&status, "Ready"),
-            if kind.source() == cabloy_crds::problem::Source::Leader {
+            if kind.source() == cabloy_model::problem::Source::Leader {
                 ": what is wrong"
             } else {
                 ": what is wrong (pod web-0)"
@@ -1105,7 +1109,7 @@ fn notices_of_workloads_are_shown_and_the_condition_stays_true() {
 
 #[test]
 fn native_schedules_that_were_restored_are_worth_one_event() {
-    use cabloy_crds::agent_status::{GuardStatus, RestoredScheduleStatus};
+    use cabloy_model::reports::agent_status::{GuardStatus, RestoredScheduleStatus};
     let of = |restored: u64| {
         let last = RestoredScheduleStatus {
             queue: "-||a-base||schedule".into(),
@@ -1309,7 +1313,7 @@ fn advice_about_a_redis_server_is_a_warning_and_the_app_stays_ready() {
     for kind in ProblemKind::ALL
         .iter()
         .copied()
-        .filter(|kind| kind.advice() == cabloy_crds::problem::Advice::Load)
+        .filter(|kind| kind.advice() == cabloy_model::problem::Advice::Load)
     {
         let mut agent = leader("a");
         agent.problems.push(problem(kind, "redis:6379"));

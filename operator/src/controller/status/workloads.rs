@@ -1,19 +1,18 @@
 //! Reports whether workloads have their configuration, and how far their rollouts are.
 
-use cabloy_crds::CabloyClusterStatus;
-use cabloy_crds::message;
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::{
-    problem::{ConditionStatus, ProblemKind},
-    resource::{WorkloadKind, WorkloadStatus},
+use cabloy_crds::resource::{
+    status::{CabloyClusterStatus, WorkloadStatus},
+    workload::WorkloadKind,
+};
+use cabloy_model::{
+    condition::ConditionStatus, message, message::Message, problem::ProblemKind, remedy::Remedy,
 };
 use cabloy_plan::ClusterRef;
 use cabloy_plan::{LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef, refusal_hint};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::apply::{Applied, WorkloadOutcome};
-use cabloy_crds::diagnosis::Finding;
+use cabloy_diagnosis::finding::Finding;
 
 /// Maximum time for which a resource stays ready while added pods start.
 const MAX_GROWTH: SignedDuration = SignedDuration::from_mins(5);
@@ -381,7 +380,7 @@ mod tests {
             finding
                 .unwrap()
                 .message
-                .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"))
+                .written_for(&cabloy_model::remedy::Place::of_app("prod", "shop"))
         };
         let set = WorkloadKind::StatefulSet;
         let unready = json!({ "status": { "replicas": 1 } });

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use cabloy_crds::{CabloyClusterStatus, resource::ScheduleStatus, schedule_state::Health};
+use cabloy_crds::resource::status::{CabloyClusterStatus, ScheduleStatus};
+use cabloy_diagnosis::schedule_state::Health;
 
 /// Interval between two writes of the status if only ticks have passed.
 pub const TICK_STATUS_INTERVAL: Duration = Duration::from_secs(30);

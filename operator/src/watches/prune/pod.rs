@@ -1,8 +1,8 @@
 //! Reduces a pod to what reconciliations need. A cluster has thousands of them, so only a pod that has a fault, or may
 //! have one, keeps the fields that describe it.
 
-use cabloy_crds::names::AGENT_CONTAINER;
-use cabloy_crds::object_names::{RESTARTED_AT, prefix};
+use cabloy_model::names::AGENT_CONTAINER;
+use cabloy_model::object_names::{RESTARTED_AT, prefix};
 use cabloy_plan::app_container;
 use cabloy_plan::pod_fault::last_end;
 use cabloy_plan::terminations::is_taint_eviction;
@@ -132,7 +132,7 @@ mod tests {
     fn cause(metadata: &Value, status: &Value) -> Option<String> {
         let end = termination_of(&stored(metadata, status), &[], NOW.parse().unwrap())?;
         assert_eq!(end.at.to_string(), END);
-        let place = cabloy_crds::remedy::Place::of_app("prod", "shop");
+        let place = cabloy_model::remedy::Place::of_app("prod", "shop");
         Some(end.message.written_for(&place).to_string())
     }
 
@@ -180,7 +180,7 @@ mod tests {
                 .unwrap()
                 .fault
                 .unwrap()
-                .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop")),
+                .written_for(&cabloy_model::remedy::Place::of_app("prod", "shop")),
             format!("pod web-0: the pod was Evicted: The disk is full; {MORE}")
         );
         assert_eq!(at("2026-01-01T01:00:00Z"), None);

@@ -1,7 +1,7 @@
 //! A ledger of format 1 records the refusal of a migration as final, and under another name. A snapshot of Redis can
 //! bring it back, and it must not block the app for good.
 
-use cabloy_crds::agent_status::{AgentStatus, StartupState};
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use cabloy_testkit::pod::Agent;
 use cabloy_testkit::process::program;
 use cabloy_tests::releases::{Sample, SamplePod};

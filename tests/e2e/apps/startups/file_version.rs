@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_status::BootState;
-use cabloy_crds::problem::ProblemKind::{AppUnhealthy, NativeStartupFailed, NativeStartupRunning};
+use cabloy_model::problem::ProblemKind::{AppUnhealthy, NativeStartupFailed, NativeStartupRunning};
+use cabloy_model::reports::agent_status::BootState;
 use cabloy_testkit::{npm, process::child_command};
 use cabloy_tests::shop::App as _;
 use rustix::process::Signal;
@@ -16,7 +16,7 @@ const WAITS: &str = "waits for the lock of startup a-version:databaseInit";
 #[test]
 fn the_preload_keeps_its_rules_for_flags_and_errors() -> Result<()> {
     let output = child_command(npm::node(npm::INSTALLED_NODE))
-        .arg(npm::fixture("fixtures").join("startups.js"))
+        .arg(npm::fixture("apps/fixtures").join("startups.js"))
         .output()?;
     assert!(output.status.success(), "{output:?}");
     Ok(())

@@ -1,13 +1,14 @@
 //! A person edits the masters while agents run. The operator lists the sets of masters by its real rules
-//! (`cabloy_crds::master_sets`), and each pod gets the new files at another time.
+//! (`cabloy_model::files::master_sets`), and each pod gets the new files at another time.
 
 use std::collections::BTreeSet;
 use std::mem;
 use std::ops::Range;
 
-use cabloy_crds::agent_config::{ClientEndpoint, Election, HostPort, MasterSet, RedisClient};
-use cabloy_crds::agent_status::{ElectionStatus, MasterStatus, NextMasters};
-use cabloy_crds::master_sets::{PolledAgent, with_master_sets};
+use cabloy_model::files::agent_config::{Election, MasterSet};
+use cabloy_model::files::master_sets::{PolledAgent, with_master_sets};
+use cabloy_model::redis_client::{ClientEndpoint, HostPort, RedisClient};
+use cabloy_model::reports::agent_status::{ElectionStatus, MasterStatus, NextMasters};
 use cabloy_redlock::core::NodeId;
 use cabloy_redlock::model::ModelNode;
 use cabloy_redlock::node_sets::{Epoch, NodeList};

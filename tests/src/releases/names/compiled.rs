@@ -4,11 +4,12 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
-use cabloy_crds::agent_status::AgentStatus;
-use cabloy_crds::history::History;
-use cabloy_crds::object_names;
-use cabloy_crds::problem::{ConditionType, ProblemKind};
-use cabloy_crds::queue_report::QueueReport;
+use cabloy_model::condition::ConditionType;
+use cabloy_model::object_names;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::reports::history::History;
+use cabloy_model::reports::queue_report::QueueReport;
 use serde::Deserialize as _;
 use serde_json::json;
 

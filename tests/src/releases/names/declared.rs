@@ -102,7 +102,7 @@ fn client(source: &Path) -> Result<Names> {
         .arg(source.join("client"));
     // These packages include the TypeScript compiler.
     let output = node
-        .env("NODE_PATH", npm::modules("vona"))
+        .env("NODE_PATH", npm::modules("apps/vona"))
         .output()
         .context("node")?;
     ensure!(

@@ -161,7 +161,7 @@ fn start_app(
     let ready = dir.join("ready");
     // The file does not exist at the first start.
     let _ = fs::remove_file(&ready);
-    let script = checkout().join("tests/chaos/app.js");
+    let script = checkout().join("tests/apps/chaos/app.js");
     let mut node = match place {
         Some(namespace) => namespace.command("node"),
         None => child_command("node"),

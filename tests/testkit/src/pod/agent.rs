@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
-use cabloy_crds::agent_status::{AgentStatus, ElectionStatus};
+use cabloy_model::reports::agent_status::{AgentStatus, ElectionStatus};
 use rustix::process::Signal;
 
 use super::{Pod, SOON};

@@ -1,4 +1,4 @@
-//! Runs a complete Vona app (`tests/vona/app/server.mjs`): all modules of a production app, with a database, tenants
+//! Runs a complete Vona app (`tests/apps/vona/app/server.mjs`): all modules of a production app, with a database, tenants
 //! and a web server.
 //!
 //! A [`Project`] is a copy of the app with its npm packages. It is built at each start. A [`Pod`] runs what a container
@@ -56,7 +56,7 @@ pub struct Project {
 }
 
 impl Project {
-    /// Copies the app from `tests/vona`. `config` is merged over its own configuration, and the values of the preload
+    /// Copies the app from `tests/apps/vona`. `config` is merged over its own configuration, and the values of the preload
     /// script over that.
     ///
     /// # Panics

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
-use cabloy_crds::agent_config::Guard as GuardConfig;
+use cabloy_model::files::agent_config::Guard as GuardConfig;
 use redis::Script;
 
 use super::HEARTBEAT_INTERVAL;

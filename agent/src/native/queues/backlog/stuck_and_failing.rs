@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::agent_status::Problem;
-use cabloy_crds::enums::Framework;
-use cabloy_crds::framework_keys::{VONA_DOUBLE_DELETE, is_named_tenant};
-use cabloy_crds::message::Message;
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::queue_report::{LongJob, QueueCounts, QueueLimit, StallingJob};
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::texts::EN;
+use cabloy_diagnosis::texts::EN;
+use cabloy_model::enums::Framework;
+use cabloy_model::framework_keys::{VONA_DOUBLE_DELETE, is_named_tenant};
+use cabloy_model::message::Message;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::remedy::Remedy;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::queue_report::{LongJob, QueueCounts, QueueLimit, StallingJob};
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Queue, split_name};

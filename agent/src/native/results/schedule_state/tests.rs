@@ -1,4 +1,4 @@
-use cabloy_crds::schedule_state::{Health, ScheduleHealth, evaluate_report};
+use cabloy_diagnosis::schedule_state::{Health, ScheduleHealth, evaluate_report};
 
 use super::*;
 

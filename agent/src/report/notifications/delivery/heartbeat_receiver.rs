@@ -4,7 +4,7 @@
 //! service each minute, and that service alerts people when the calls stop. The leader stops them on purpose after
 //! another receiver has failed for 10 minutes, and while Redis takes no write.
 
-use cabloy_crds::enums::ReceiverType;
+use cabloy_model::enums::ReceiverType;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Delivery, Dispatch, INTERVAL, ReceiverState};
@@ -72,7 +72,7 @@ impl Delivery {
 
 #[cfg(test)]
 mod tests {
-    use cabloy_crds::agent_config::Receiver;
+    use cabloy_model::files::agent_config::notifications::Receiver;
 
     use super::super::tests::minute;
     use super::*;

@@ -1,8 +1,8 @@
 use std::assert_matches;
 
-use cabloy_crds::enums::Language;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::schedule_state::Health;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_model::enums::Language;
+use cabloy_model::remedy::Remedy;
 
 use super::*;
 use cabloy_engine::alerts::{Kind, State};

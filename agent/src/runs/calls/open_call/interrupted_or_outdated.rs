@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use cabloy_crds::enums::OnInterrupt;
 use cabloy_engine::runs::missing_route::{NOT_IN_THIS_VERSION, leave_to_other_workloads};
 use cabloy_engine::runs::{INTERRUPTED, Outcome, OutcomeKind, UNCLEAR_ANSWER, elapsed};
 use cabloy_engine::safeguards::Rules;
+use cabloy_model::enums::OnInterrupt;
 use jiff::Timestamp;
 
 use super::OpenCall;

@@ -1,7 +1,7 @@
 //! How long failed and missed ticks need attention, and what stops a schedule after them.
 
 use super::*;
-use crate::model::failed_ticks::FailedTickRange;
+use cabloy_model::failed_ticks::FailedTickRange;
 
 /// Returns the daily schedule after its run at second 0 has failed.
 fn failing() -> ScheduleStatus {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::reports::agent_status::{RequestReport, RunStatus};
+use cabloy_model::reports::agent_status::{RequestReport, RunStatus};
 
 fn open_run(silent: bool) -> RunStatus {
     let run = serde_json::json!({"tick": at(0), "attempt": 1, "silent": silent});

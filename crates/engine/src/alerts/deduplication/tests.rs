@@ -5,9 +5,9 @@ mod schedules;
 use std::assert_matches;
 
 use crate::runs::{Attempt, Outcome, OutcomeKind, Run};
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
-use cabloy_crds::remedy::{Place, Remedy};
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::remedy::{Place, Remedy};
+use cabloy_model::reports::agent_status::{AgentStatus, MissedTicks, ScheduleStatus};
 use serde_json::{Value, json};
 
 use super::*;
@@ -317,11 +317,12 @@ fn another_problem_is_reported_after_five_minutes_and_a_new_leader_does_not_end_
 
 #[test]
 fn warnings_about_queues_and_redis_servers_are_reported_with_their_advice() {
-    use cabloy_crds::problem::ProblemKind::{self, QueueStuck, QueuesUnknown};
+    use cabloy_model::problem::ProblemKind;
+    use cabloy_model::problem::ProblemKind::{QueueStuck, QueuesUnknown};
     for kind in ProblemKind::ALL
         .iter()
         .copied()
-        .filter(|kind| kind.advice() == cabloy_crds::problem::Advice::Load)
+        .filter(|kind| kind.advice() == cabloy_model::problem::Advice::Load)
         .chain([QueueStuck, QueuesUnknown])
     {
         let mut world = World::new(0);

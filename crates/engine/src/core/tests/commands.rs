@@ -2,8 +2,8 @@
 
 use std::assert_matches;
 
-use cabloy_crds::agent_config::{CommandTarget, Target};
-use cabloy_crds::enums::RunOn;
+use cabloy_model::enums::RunOn;
+use cabloy_model::files::agent_config::target::{CommandTarget, Target};
 
 use super::*;
 use crate::any_pod::{Envelope, Message};

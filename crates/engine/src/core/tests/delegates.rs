@@ -1,7 +1,7 @@
 //! The leader gives attempts to other pods, and follows them there.
 
-use cabloy_crds::agent_status::Verdict;
-use cabloy_crds::enums::RunOn;
+use cabloy_model::enums::RunOn;
+use cabloy_model::finished_run::Verdict;
 
 use super::*;
 use crate::any_pod::{Envelope, Message};

@@ -1,6 +1,6 @@
 //! Schedules are removed, split, broken or cancelled while they run.
 
-use cabloy_crds::agent_status::Verdict;
+use cabloy_model::finished_run::Verdict;
 
 use super::*;
 use crate::runs::ClaimData;

@@ -1,8 +1,9 @@
 //! Terms with an hourly schedule, and the steps that their stories share.
 
-use cabloy_crds::agent_config::{Cancel, Revision};
-use cabloy_crds::enums::{OnInterrupt, OnTimeout, RunOn};
-use cabloy_crds::schedule_state::{Health, evaluate_report};
+use cabloy_diagnosis::schedule_state::{Health, evaluate_report};
+use cabloy_model::enums::{OnInterrupt, OnTimeout, RunOn};
+use cabloy_model::files::agent_config::Revision;
+use cabloy_model::request::Cancel;
 
 use super::*;
 use crate::any_pod::{Answer, Envelope, Message};

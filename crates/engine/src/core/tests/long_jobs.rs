@@ -1,8 +1,9 @@
 //! Long jobs meet deploys, full pods and repairs.
 
-use cabloy_crds::agent_config::{Backfill, Schedule};
-use cabloy_crds::enums::OnInterrupt;
-use cabloy_crds::schedule_state::Health;
+use cabloy_diagnosis::schedule_state::Health;
+use cabloy_model::enums::OnInterrupt;
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::request::Backfill;
 
 use super::*;
 use crate::any_pod::Message;

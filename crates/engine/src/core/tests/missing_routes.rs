@@ -1,6 +1,6 @@
 //! The leader's app lacks the route of a schedule.
 
-use cabloy_crds::agent_config::Workload;
+use cabloy_model::files::agent_config::Workload;
 
 use super::*;
 use crate::runs::missing_route::NOT_IN_THIS_VERSION;

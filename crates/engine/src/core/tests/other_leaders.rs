@@ -1,8 +1,8 @@
 //! A leader follows the calls of earlier terms.
 
-use cabloy_crds::agent_config::Trigger;
-use cabloy_crds::agent_status::Verdict;
-use cabloy_crds::enums::OnInterrupt;
+use cabloy_model::enums::OnInterrupt;
+use cabloy_model::finished_run::Verdict;
+use cabloy_model::request::Trigger;
 use cabloy_redlock::ledger::ReadError;
 
 use super::*;

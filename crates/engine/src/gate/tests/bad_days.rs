@@ -38,7 +38,7 @@ fn a_command_that_has_timed_out_waits_for_a_person_also_in_a_new_pod_and_in_an_o
         );
         let message = status
             .message
-            .written_for(&cabloy_crds::remedy::Place::of_app("prod", "shop"));
+            .written_for(&cabloy_model::remedy::Place::of_app("prod", "shop"));
         for part in ["database may still work", "cabloy run startup/migrate"] {
             assert!(message.contains(part), "{message:?}");
         }

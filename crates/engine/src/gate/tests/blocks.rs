@@ -67,7 +67,7 @@ fn a_stopped_attempt_blocks_each_release_and_target_until_a_person_runs_the_task
             let commands = pod
                 .status()
                 .message
-                .commands(&cabloy_crds::remedy::Place::Dev);
+                .commands(&cabloy_model::remedy::Place::Dev);
             assert_eq!(commands, ["run: type r startup/migrate"]);
 
             pod.file.startups[0].block_key = Some("after cabloy run".to_owned());

@@ -1,6 +1,6 @@
 //! Tasks that the leader runs once for all pods of a revision.
 
-use cabloy_crds::enums::Gate;
+use cabloy_model::enums::Gate;
 
 use super::*;
 

@@ -142,7 +142,7 @@ fn missed_ticks_are_counted_together_only_if_no_run_lies_between_them() {
 
 #[test]
 fn a_dismissal_clears_the_failures_that_a_person_has_seen_and_no_later_one() {
-    use cabloy_crds::schedule_state::{Health, evaluate_report};
+    use cabloy_diagnosis::schedule_state::{Health, evaluate_report};
 
     let mut active = failed_until(2_000);
     let mut dismissed = every(1_000);

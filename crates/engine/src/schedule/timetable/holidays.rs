@@ -2,8 +2,8 @@
 //!
 //! A holiday has no tick at all, so nothing is reported as skipped or missed on that day.
 
-use cabloy_crds::cron::Cron;
-use cabloy_crds::workdays::Workdays;
+use cabloy_model::syntax::cron::Cron;
+use cabloy_model::syntax::workdays::Workdays;
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 
 /// Maximum number of days off in a row on which ticks are due. It ends the search if no working day is left.

@@ -1,5 +1,5 @@
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::StartupStatus;
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::reports::agent_status::StartupStatus;
 use cabloy_redlock::record::{Data, Record, RunResult};
 use serde_json::{Value, json};
 
@@ -268,7 +268,7 @@ fn only_a_failed_task_without_retries_names_the_command_that_tries_again() {
     assert_eq!(status(&file, &failed("r1")).message, "ServerError: m");
     file.startups[0].retry.limit = 0;
     let message = status(&file, &failed("r1")).message;
-    let commands = message.commands(&cabloy_crds::remedy::Place::Dev);
+    let commands = message.commands(&cabloy_model::remedy::Place::Dev);
     assert_eq!(
         commands,
         ["retry.limit is 0, so only this tries again: type r startup/migrate"]

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Schedule, Startup, Target};
-use crate::model::task_id::TaskId;
+use super::{Schedule, Startup};
+use crate::files::agent_config::target::Target;
+use crate::task_id::TaskId;
 
 /// `commands.json` in the boot `ConfigMap`. That cannot be edited, so a call can only select what the resource names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

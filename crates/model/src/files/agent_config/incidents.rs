@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::reports::agent_status::Problem;
+use crate::reports::agent_problem::Problem;
 use crate::syntax::is_default;
 
 /// Recent incidents, and what the operator must remember to notice the next one.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::is_default;
-use crate::model::enums::{Language, ReceiverType};
+use crate::enums::{Language, ReceiverType};
 
 /// Messages that the leader sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::enums::{BackoffKind, Method, TenantSet};
-use crate::model::redis_client::OrFile;
+use crate::enums::{BackoffKind, Method, TenantSet};
+use crate::redis_client::OrFile;
 use crate::syntax::json_text::JsonText;
 
 /// Target of a schedule or a startup task.

@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::model::redis_client::OrFile;
+use crate::redis_client::OrFile;
 use crate::reports::agent_status::MasterStatus;
 
 const NOW: i64 = 100;

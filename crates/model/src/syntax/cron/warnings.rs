@@ -1,8 +1,9 @@
 //! A valid cron expression can mean something else than its author expects. For example, `*/90` does not run every
 //! 90 minutes, and Quartz numbers the weekdays differently. Such an expression is accepted with a warning.
 
+use super::Cron;
 use super::syntax::{self, DAY, FIELDS, WEEKDAY};
-use super::{Cron, Fields};
+use crate::syntax::cron::fields::Fields;
 
 impl Cron {
     /// Returns a warning for each part whose author probably means something else.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::{
+use cabloy_model::{
     adoption::KeptClient,
-    agent_config::{ClientEndpoint, Endpoint, OrFile},
     enums::Framework,
     names::{DEFAULT_CONNECTION, REDLOCK_ROLE},
+    redis_client::{ClientEndpoint, Endpoint, OrFile},
 };
 use serde_json::{Map, Value, json};
 

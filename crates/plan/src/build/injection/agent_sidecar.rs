@@ -3,7 +3,8 @@
 //! The agent must start before the app, and stop after it. So it is a native sidecar: an init container with
 //! `restartPolicy: Always`. [`Target::fields`] adds it to the pod template, with the volumes that it mounts.
 
-use cabloy_crds::{
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::{
     names::{
         AGENT_CONTAINER, AGENT_PORT, BOOT_DIR, CONFIG_DIR, FORMER_SECRETS_DIR, SECRETS_DIR,
         SIGNING_DIR, SIGNING_KEY, STATE_DIR,
@@ -12,7 +13,6 @@ use cabloy_crds::{
         BOOT_VOLUME, CONFIG_VOLUME, FORMER_SECRETS_VOLUME, ROLLOUT_HASH, SECRETS_VOLUME,
         SIGNING_VOLUME, STATE_VOLUME,
     },
-    resource::WorkloadKind,
 };
 use serde_json::{Value, json};
 

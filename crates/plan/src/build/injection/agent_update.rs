@@ -4,9 +4,8 @@
 //! with `agent.update: WithRollout`, the update waits until the user restarts the workload, or until it is down
 //! for another reason than a rollback.
 
-use cabloy_crds::message::Suggestion;
-use cabloy_crds::remedy::Remedy;
-use cabloy_crds::{CabloyClusterSpec, resource::AgentUpdate};
+use cabloy_crds::resource::{CabloyClusterSpec, agent::AgentUpdate};
+use cabloy_model::{message::Suggestion, remedy::Remedy};
 
 use super::pod_template::Target;
 use crate::{

@@ -3,8 +3,8 @@
 //! While a migration runs, the app has not started and answers no probe. A restart would kill the migration, and most
 //! tools then leave their lock behind.
 
-use cabloy_crds::agent_config::CommandsFile;
-use cabloy_crds::names::{AGENT_PORT, STARTED_PATH};
+use cabloy_model::files::agent_config::commands::CommandsFile;
+use cabloy_model::names::{AGENT_PORT, STARTED_PATH};
 use serde_json::{Value, json};
 
 use crate::build::Blocked;

@@ -3,7 +3,7 @@
 //! Some manifests accept the injected fields, but may then work differently than their owner expects. For example, a
 //! pod loses its `Guaranteed` class. A hint reports that, and blocks nothing.
 
-use cabloy_crds::enums::{Gate, StartupRun};
+use cabloy_model::enums::{Gate, StartupRun};
 use serde_json::Value;
 
 use super::pod_template::Target;

@@ -4,11 +4,13 @@
 //! resource, and that stops the first new pod. MySQL does not roll back changes of tables, so a step that is cut off
 //! fails in each later pod.
 
-use cabloy_crds::agent_config::{CommandsFile, Startup, Target};
-use cabloy_crds::agent_status::{AgentStatus, BootState, StartupState};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::resource::{Framework, StartupRun};
-use cabloy_crds::task_id::TaskId;
+use cabloy_model::enums::{Framework, StartupRun};
+use cabloy_model::files::agent_config::Startup;
+use cabloy_model::files::agent_config::commands::CommandsFile;
+use cabloy_model::files::agent_config::target::Target;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_status::{AgentStatus, BootState, StartupState};
+use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::build::boot_config_map::stored_commands;

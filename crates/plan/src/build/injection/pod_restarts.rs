@@ -7,7 +7,8 @@
 //!
 //! A new version of the operator therefore restarts no pods, even if it renders different fields.
 
-use cabloy_crds::{object_names::CONTAINER_INPUTS, resource::OnRedisChange};
+use cabloy_crds::resource::OnRedisChange;
+use cabloy_model::object_names::CONTAINER_INPUTS;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 

@@ -7,12 +7,8 @@ use crate::build::boot_config_map::{can_borrow, has_preload};
 use crate::build::{BootConfig, Settings, former_secrets};
 use crate::injected_fields::ENV_FROM_FLAGS;
 use crate::validate::{Secret, ValidatedCluster, Workload};
-use cabloy_crds::object_names::{
-    APP_CONFIG_VOLUME, CONFIG_VOLUME, CONTAINER_INPUTS, FORMER_SECRETS_VOLUME,
-    HEADER_SECRET_VOLUME, NOTIFY_VOLUME, SIGNING_VOLUME, STATE_VOLUME, WAIT_VOLUME,
-};
-use cabloy_crds::{
-    digest::hex,
+use cabloy_crds::resource::{app::Drain, redis::Role};
+use cabloy_model::{
     names::{
         AGENT_FILE, APP_CONFIG_DIR, BOOT_DIR, CLIENT_FILE, CONFIG_DIR, FORMER_SECRETS_DIR,
         HEADER_SECRETS_DIR, HOLD_FILE, LEADER_FILE, NOTIFY_DIR, PRELOAD_FILE, REDLOCK_ROLE,
@@ -20,10 +16,12 @@ use cabloy_crds::{
         WAIT_FILE, role_file,
     },
     object_names::{
-        BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, REDIS_INPUTS, SECRETS_CHANGED_AT,
-        SECRETS_VOLUME, WORKLOAD_INPUTS, agent_config_map, role_config_map, signing_secret,
+        APP_CONFIG_VOLUME, BOOT_CONFIG_MAP, BOOT_VOLUME, CLUSTER_LABEL, CONFIG_VOLUME,
+        CONTAINER_INPUTS, FORMER_SECRETS_VOLUME, HEADER_SECRET_VOLUME, NOTIFY_VOLUME, REDIS_INPUTS,
+        SECRETS_CHANGED_AT, SECRETS_VOLUME, SIGNING_VOLUME, STATE_VOLUME, WAIT_VOLUME,
+        WORKLOAD_INPUTS, agent_config_map, role_config_map, signing_secret,
     },
-    resource::{Drain, Role},
+    syntax::digest::hex,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};

@@ -8,9 +8,9 @@ mod prefixes;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use cabloy_crds::{
-    agent_status::{AgentStatus, ConfigStatus, RevisionStatus},
+use cabloy_model::{
     object_names::INJECTED_FIELDS,
+    reports::agent_status::{AgentStatus, ConfigStatus, RevisionStatus},
 };
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use kube_core::ResourceExt as _;
@@ -25,10 +25,10 @@ use crate::{
     validate::{ValidatedCluster, tests::sound},
     workload::WorkloadRef,
 };
-use cabloy_crds::{
+use cabloy_crds::resource::workload::WorkloadKind;
+use cabloy_model::{
     names::{AGENT_FILE, FORMER_SECRETS_DIR},
     problem::ProblemKind,
-    resource::WorkloadKind,
 };
 
 /// Workload with the operator that manages it.

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_crds::resource::redis::DataMove;
+use cabloy_model::{
     names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
-    resource::DataMove,
+    redis_client::RedisClient,
     role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
 };
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_crds::resource::redis::{DataMove, Redis};
+use cabloy_model::{
     enums::Framework,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     object_names::role_config_map,
+    redis_client::RedisClient,
     redis_edit::RoleConnection,
-    resource::{DataMove, Redis},
     role_contents::RoleContents,
     switchover::{Location, NamedClient, NamedClients},
 };

@@ -4,13 +4,13 @@
 //! counters of limiters, because a copy that lags behind would block the app. The test of an edit asks for the same
 //! prefixes. In a generic app, a role without `keyPrefix` has the empty prefix: all keys that belong to nothing else.
 
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_crds::resource::redis::DataMove;
+use cabloy_model::{
     enums::Framework,
     framework_keys::usual_prefix,
     names::{DEFAULT_CONNECTION, KEY_PREFIX},
+    redis_client::RedisClient,
     redis_edit::{EditTest, IncomingKeys, KeySearch, RoleConnection},
-    resource::DataMove,
     role_contents::{RoleContents, SUMMER_ROLE},
     role_move::{MovedData, Ownership, RoleMove},
     switchover::{NamedClient, SwitchoverState},

@@ -1,6 +1,6 @@
 //! Describes the start and the end of a move, for Events.
 
-use cabloy_crds::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_model::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 
 /// Start or end of a move, for an Event.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -17,7 +17,7 @@ use std::{
     sync::Arc,
 };
 
-use cabloy_crds::{agent_status::AgentStatus, role_move::MoveDetails};
+use cabloy_model::{reports::agent_status::AgentStatus, role_move::MoveDetails};
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt as _;
 use proptest::prelude::*;
@@ -45,7 +45,7 @@ struct World {
     pods: usize,
     tests_edits: bool,
     skipped: Option<String>,
-    step: Option<cabloy_crds::redis_edit::EditStep>,
+    step: Option<cabloy_model::redis_edit::EditStep>,
     notices: Vec<MoveNotice>,
     /// Details that agents report.
     details: Option<MoveDetails>,
@@ -67,7 +67,7 @@ impl World {
 
     fn with(spec: Value) -> Self {
         let reference = WorkloadRef {
-            kind: cabloy_crds::resource::WorkloadKind::Deployment,
+            kind: cabloy_crds::resource::workload::WorkloadKind::Deployment,
             name: "web".into(),
         };
         let template = json!({ "spec": { "containers": [{ "name": "app" }] } });
@@ -159,7 +159,7 @@ impl World {
         pod.was_ready = true;
         let boot = pod.boot_config_map.as_deref().unwrap();
         let connections = crate::boot_connections::connections(&self.observed.config_maps[boot]);
-        let client = server_for_role(&connections, "queue", cabloy_crds::enums::Framework::Vona);
+        let client = server_for_role(&connections, "queue", cabloy_model::enums::Framework::Vona);
         self.with_jobs.extend(client.map(RedisClient::server));
         let file = self.observed.agent_file.as_mut().unwrap();
         file.operator_state.token = 1_000;

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::{
-    agent_config::{AgentFile, CommandsFile, Startup, Target},
-    agent_status::{StartupState, StartupStatus},
-    digest::hex,
+use cabloy_model::{
+    files::agent_config::{AgentFile, Startup, commands::CommandsFile, target::Target},
+    reports::agent_status::{StartupState, StartupStatus},
+    syntax::digest::hex,
     task_id::TaskRevision,
 };
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::switchover::{FinishedSwitchover, SwitchedClient, Switchover};
+use cabloy_model::switchover::{FinishedSwitchover, SwitchedClient, Switchover};
 
 use super::{MoveNotice, Obstacle, Register};
 

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::framework_keys::bull_prefix;
-use cabloy_crds::{
-    agent_config::RedisClient,
+use cabloy_model::{
     enums::Framework,
+    framework_keys::bull_prefix,
     names::{KEY_PREFIX, QUEUE_ROLE, REDLOCK_ROLE},
+    redis_client::RedisClient,
     redis_edit::RoleConnection,
     switchover::SwitchedClient,
 };

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_crds::framework_keys::client_prefix;
-use cabloy_crds::switchover::{ActiveServer, Location, NamedClients, Switchover};
+use cabloy_model::framework_keys::client_prefix;
+use cabloy_model::switchover::{ActiveServer, Location, NamedClients, Switchover};
 
 /// Clients with the same active server and the same own server, including their logins.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 //! Reports are some seconds old, and come from a sample of the pods. A commit and a void permit are final, so one report
 //! of them is enough. A server counts as dead only if all agents agree.
 
-use cabloy_crds::switchover::{
+use cabloy_model::switchover::{
     Commit, DEAD_AFTER, Delay, Outage, OutageCause, Stage, Switchover, SwitchoverProgress,
 };
 use jiff::{SignedDuration, Timestamp};

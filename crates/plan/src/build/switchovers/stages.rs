@@ -1,6 +1,6 @@
 //! Advances one switchover that the resource still wants.
 
-use cabloy_crds::{
+use cabloy_model::{
     redis_edit::Blocks,
     switchover::{Stage, Switchover, SwitchoverState},
 };

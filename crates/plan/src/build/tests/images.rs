@@ -1,6 +1,6 @@
 //! When a new build under an old image tag causes a warning, and when that ends.
 
-use cabloy_crds::task_id::TaskRevision;
+use cabloy_model::task_id::TaskRevision;
 use jiff::Timestamp;
 
 use super::*;

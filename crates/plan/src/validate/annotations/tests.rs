@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::validate::tests::{apply, sound};
-use cabloy_crds::object_names::{CANCEL, RERUN};
+use cabloy_model::object_names::{CANCEL, RERUN};
 
 fn ticks(schedule: &Schedule, backfill: &Backfill) -> impl Iterator<Item = Timestamp> {
     Timetable::new(schedule)

@@ -3,9 +3,10 @@
 //! A framework sets a flag in Redis when a startup has run, and skips that startup while the flag exists. The agent
 //! removes outdated flags, so it must know their role.
 
-use cabloy_crds::{
+use cabloy_crds::resource::app::App;
+use cabloy_model::{
+    enums::Framework,
     names::{CACHE_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE, WORKER_ROLE},
-    resource::{App, Framework},
 };
 
 use crate::validate::roles::has_one_connection;

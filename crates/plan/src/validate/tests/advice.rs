@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::problem::ProblemKind as Kind;
+use cabloy_model::problem::ProblemKind as Kind;
 
 use super::*;
 
@@ -139,7 +139,7 @@ fn add_fields(schema: &Value, names: &mut BTreeSet<String>) {
 fn documented_advice() -> Vec<(Kind, String)> {
     let mut all = Vec::new();
     let mut comment = String::new();
-    for line in include_str!("../../../../crds/src/model/problem.rs").lines() {
+    for line in include_str!("../../../../model/src/problem.rs").lines() {
         if let Some(text) = line.trim().strip_prefix("///") {
             comment.push_str(if text.is_empty() { "\n" } else { text });
             continue;

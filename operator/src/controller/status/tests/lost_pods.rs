@@ -1,5 +1,5 @@
-use cabloy_crds::agent_status::AwaitedPod;
-use cabloy_crds::termination::Termination;
+use cabloy_model::reports::agent_status::AwaitedPod;
+use cabloy_model::reports::termination::Termination;
 
 use super::*;
 

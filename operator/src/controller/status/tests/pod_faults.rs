@@ -1,5 +1,5 @@
-use cabloy_crds::message::Message;
-use cabloy_crds::remedy::Remedy;
+use cabloy_model::message::Message;
+use cabloy_model::remedy::Remedy;
 use cabloy_plan::ObservedRevision;
 
 use super::*;

@@ -160,7 +160,7 @@ fn a_broken_old_pod_that_no_rollout_replaces_is_named_with_the_command_that_ends
 
     let message = advice(&broken, 120).unwrap();
     assert!(message.starts_with("pod web-9 "), "{message:?}");
-    let written = message.written_for(&cabloy_crds::remedy::Place::of_app("prod", "mall"));
+    let written = message.written_for(&cabloy_model::remedy::Place::of_app("prod", "mall"));
     assert!(written.ends_with("kubectl scale replicaset web-5d8f --replicas=0 --namespace prod"));
     assert_eq!(advice(&broken, 119), None);
     let working = AgentPod {

@@ -4,8 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::AgentFile;
-use cabloy_crds::agent_status::ScheduleStatus;
 use cabloy_engine::any_pod::{self, Delegate, Member};
 use cabloy_engine::config_version::VersionMonitor;
 use cabloy_engine::core::{
@@ -18,6 +16,8 @@ use cabloy_engine::runs::{Attempt, Outcome, OutcomeKind, deciding_result};
 use cabloy_engine::safeguards::{Rule, Rules};
 use cabloy_engine::startup::{Capabilities, RuntimeEnvironment};
 use cabloy_engine::{ledger_copy::LedgerCopy, silent_runs::HeartbeatMonitor};
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use cabloy_redlock::Candidacy;
 use cabloy_redlock::clock::Instant;
 use cabloy_redlock::core::Event as Step;

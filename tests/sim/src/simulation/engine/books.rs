@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{Receiver, Schedule};
-use cabloy_crds::agent_status::{AgentStatus, FinishedRun, ScheduleStatus, Verdict};
-use cabloy_crds::enums::{OnInterrupt, Overlap, ReceiverType};
-use cabloy_crds::task_id::TaskId;
 use cabloy_engine::alerts::{NotificationLog, of_schedules, pending_alerts};
 use cabloy_engine::core::CallRequest;
 use cabloy_engine::record_id::{RecordId, RunKey};
 use cabloy_engine::schedule::ScheduleState;
+use cabloy_model::enums::{OnInterrupt, Overlap, ReceiverType};
+use cabloy_model::files::agent_config::Schedule;
+use cabloy_model::files::agent_config::notifications::Receiver;
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
+use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 
 use super::nights::ROOM;

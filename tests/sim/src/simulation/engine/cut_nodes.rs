@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use cabloy_crds::agent_config::AgentFile;
 use cabloy_engine::config_version::{Announcements, LIFETIME, MAX_LAG, OwnState};
+use cabloy_model::files::agent_config::AgentFile;
 use cabloy_redlock::Owner;
 
 use crate::clock::{MS, Time};

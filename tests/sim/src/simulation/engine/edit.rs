@@ -1,6 +1,6 @@
 //! Edits of schedules while they run.
 
-use cabloy_crds::agent_config::AgentFile;
+use cabloy_model::files::agent_config::AgentFile;
 
 use super::workload;
 use crate::simulation::Simulation;

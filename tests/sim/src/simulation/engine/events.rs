@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use cabloy_crds::agent_config::{AgentFile, Trigger};
 use cabloy_engine::any_pod::Message;
 use cabloy_engine::core;
 use cabloy_engine::result_write::ResultWrite;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
+use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::request::Trigger;
 
 use super::app::QueryAnswer;
 use super::workload::{EVENTS, Event};

@@ -1,9 +1,9 @@
 //! A rare tick that no leader has seen in time. It must run after an outage, but never again after the masters have
 //! returned to a backup from before it.
 
-use cabloy_crds::agent_config::{AgentFile, CatchUp, Resource, Schedule};
-use cabloy_crds::enums::{CatchUpPolicy, Overlap};
 use cabloy_engine::schedule::RunKey;
+use cabloy_model::enums::{CatchUpPolicy, Overlap};
+use cabloy_model::files::agent_config::{AgentFile, CatchUp, Resource, Schedule};
 use jiff::{SignedDuration, Timestamp};
 
 use super::oracle::time;

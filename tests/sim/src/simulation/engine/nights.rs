@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{AgentFile, Backfill, Schedule, Trigger};
-use cabloy_crds::enums::{OnInterrupt, Overlap, RunOn};
 use cabloy_engine::ledger_copy::OFFERS_PER_LEASE;
 use cabloy_engine::silent_runs::{INTERVAL, LIFETIME};
+use cabloy_model::enums::{OnInterrupt, Overlap, RunOn};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::request::{Backfill, Trigger};
 use cabloy_redlock::core::Event as Step;
 use jiff::{SignedDuration, Timestamp};
 

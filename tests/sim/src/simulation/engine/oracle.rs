@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{AgentFile, Schedule};
-use cabloy_crds::agent_status::{FinishedRun, ScheduleStatus, Verdict};
-use cabloy_crds::enums::{CatchUpPolicy, Gate, Overlap, StartupRun};
 use cabloy_engine::any_pod;
 use cabloy_engine::core::{CallRequest, Kind};
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::{Outcome, OutcomeKind};
 use cabloy_engine::schedule::RunKey;
+use cabloy_model::enums::{CatchUpPolicy, Gate, Overlap, StartupRun};
+use cabloy_model::files::agent_config::{AgentFile, Schedule};
+use cabloy_model::finished_run::{FinishedRun, Verdict};
+use cabloy_model::reports::agent_status::ScheduleStatus;
 use cabloy_redlock::ledger::Put;
 use cabloy_redlock::record::RunResult;
 use jiff::Timestamp;

@@ -26,7 +26,7 @@ impl Simulation {
                 self.app_is_up(pod, life);
             }
         }
-        let file = cabloy_crds::agent_config::AgentFile::clone(&self.file);
+        let file = cabloy_model::files::agent_config::AgentFile::clone(&self.file);
         self.publish(file);
         self.moves_end()?;
         if self.releases.are_drawn() {

@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::agent_config::{self, AgentFile, Revision, RevisionPosition};
-use cabloy_crds::agent_status::{FinishedRun, StartupState};
 use cabloy_engine::core::{CallRequest, Kind};
 use cabloy_engine::record_id::RecordId;
 use cabloy_engine::runs::ClaimData;
 use cabloy_engine::runs::missing_route::NOT_IN_THIS_VERSION;
+use cabloy_model::files::agent_config::{self, AgentFile, Revision, RevisionPosition};
+use cabloy_model::finished_run::FinishedRun;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_redlock::ledger::Put;
 
 use super::workload::{self, Event, Workload};
@@ -108,7 +109,7 @@ impl Releases {
         file.startups = workload::startups(file.election.ttl_ms, rng);
         for task in &mut file.startups {
             // The rounds of a task with `OncePerPod` are those of its pods.
-            if task.run == cabloy_crds::enums::StartupRun::OncePerRevision {
+            if task.run == cabloy_model::enums::StartupRun::OncePerRevision {
                 task.retry.limit = rng.one_of(&[0, 1, 3]);
                 task.timeout_ms *= rng.one_of(&[1, 3]);
             }

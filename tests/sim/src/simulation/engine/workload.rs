@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cabloy_crds::agent_config::{
-    AgentFile, App, CatchUp, Election, Health, HttpTarget, MAX_CONCURRENT_CALLS, OperatorState,
-    Retry, Revision, Schedule,
-};
-use cabloy_crds::agent_config::{Startup, Target};
-use cabloy_crds::enums::{
+use cabloy_model::enums::{
     CatchUpPolicy, Framework, Gate, Method, OnTimeout, Overlap, RunOn, StartupRun,
 };
+use cabloy_model::files::agent_config::target::{HttpTarget, Target};
+use cabloy_model::files::agent_config::{
+    AgentFile, App, CatchUp, Election, Health, MAX_CONCURRENT_CALLS, OperatorState, Revision,
+    Schedule, Startup,
+};
+use cabloy_model::retry::Retry;
 
 use crate::rng::Rng;
 
@@ -94,7 +95,7 @@ impl Workload {
             installation: None,
             resource: None,
             unverified: Vec::new(),
-            format: cabloy_crds::format::Format,
+            format: cabloy_model::files::format::Format,
             cluster: "prod/shop".to_owned(),
             app: App {
                 conflict_means_running: false,
@@ -121,11 +122,11 @@ impl Workload {
             has_no_ready_pod: false,
             ended: BTreeMap::new(),
             moves: Vec::new(),
-            switchovers: cabloy_crds::switchover::SwitchoverState::default(),
+            switchovers: cabloy_model::switchover::SwitchoverState::default(),
             guard: None,
             takeover: None,
             tracing: None,
-            history: cabloy_crds::agent_config::RunHistory::default(),
+            history: cabloy_model::files::agent_config::history::RunHistory::default(),
             notifications: None,
             queues: None,
             redis_load: None,
@@ -238,7 +239,7 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         triggers: Vec::new(),
         backfills: Vec::new(),
         repairs: Vec::new(),
-        on_interrupt: cabloy_crds::enums::OnInterrupt::Fail,
+        on_interrupt: cabloy_model::enums::OnInterrupt::Fail,
         rewind: None,
         cancel: None,
         dismiss: None,

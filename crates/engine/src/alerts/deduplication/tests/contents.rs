@@ -1,7 +1,7 @@
 //! What a line of a message says, and which command it advises.
 
-use cabloy_crds::agent_status::StartupState;
-use cabloy_crds::failed_ticks::FailedTickRange;
+use cabloy_model::failed_ticks::FailedTickRange;
+use cabloy_model::reports::agent_status::StartupState;
 use cabloy_redlock::record::{Data, Record};
 
 use super::*;

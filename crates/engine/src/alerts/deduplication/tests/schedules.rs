@@ -1,7 +1,7 @@
 //! Listed ticks, native schedules and removed ones.
 
-use cabloy_crds::agent_status::NativeTimetable;
-use cabloy_crds::failed_ticks::FailedTickRange;
+use cabloy_model::failed_ticks::FailedTickRange;
+use cabloy_model::reports::agent_status::NativeTimetable;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! What a pod gets for commands, and that a pod without one gets nothing.
 
-use cabloy_crds::agent_config::CommandsFile;
+use cabloy_model::files::agent_config::commands::CommandsFile;
 
 use super::*;
 use crate::build::boot_config_map::stored_commands;

@@ -294,7 +294,7 @@ fn the_fields_follow_the_containers_unless_0_6_0_has_stored_them() {
         if is_former {
             for map in world.observed.config_maps.values_mut() {
                 map.annotations_mut()
-                    .remove(cabloy_crds::object_names::CONTAINER_INPUTS);
+                    .remove(cabloy_model::object_names::CONTAINER_INPUTS);
             }
         }
         for image in ["shop:1", "shop:2"] {

@@ -158,7 +158,7 @@ fn an_agent_of_0_6_0_keeps_its_seccomp_profile_so_that_no_pod_restarts() {
         world.live.0["spec"]["template"]["spec"]["containers"][0]["securityContext"] = of_app;
         for map in world.observed.config_maps.values_mut() {
             map.annotations_mut()
-                .remove(cabloy_crds::object_names::CONTAINER_INPUTS);
+                .remove(cabloy_model::object_names::CONTAINER_INPUTS);
         }
 
         let before = world.template().clone();

@@ -1,6 +1,6 @@
 //! Tests of an app that has run before its resource, or with the preload of 0.6.0.
 
-use cabloy_crds::{
+use cabloy_model::{
     adoption::{ClientState, ClientsReport},
     names::BOOT_FILE,
     switchover::Stage,

@@ -1,7 +1,8 @@
 //! Tests of edits of a generic app that takes its variables from the `ConfigMaps` of its roles.
 
-use cabloy_crds::agent_status::{ConnectionTest, Problem};
-use cabloy_crds::problem::ProblemKind;
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::ConnectionTest;
 
 use super::*;
 use crate::build::Prepared;

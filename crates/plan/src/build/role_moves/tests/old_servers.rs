@@ -1,9 +1,10 @@
 //! Tests of edits that leave a server which is dead, full, read-only or locked.
 
-use cabloy_crds::agent_status::{ConnectionTest, Problem};
-use cabloy_crds::problem::ProblemKind;
-use cabloy_crds::redis_edit::{EditStep, Unverified};
-use cabloy_crds::switchover::{Commit, Outage, OutageCause, Stage};
+use cabloy_model::problem::ProblemKind;
+use cabloy_model::redis_edit::{EditStep, Unverified};
+use cabloy_model::reports::agent_problem::Problem;
+use cabloy_model::reports::agent_status::ConnectionTest;
+use cabloy_model::switchover::{Commit, Outage, OutageCause, Stage};
 
 use super::switchovers::outage;
 use super::*;

@@ -1,6 +1,6 @@
 //! Tests of what the status and the Events say about a move.
 
-use cabloy_crds::redis_edit::EditStep;
+use cabloy_model::redis_edit::EditStep;
 
 use super::*;
 

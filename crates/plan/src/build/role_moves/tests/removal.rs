@@ -1,6 +1,7 @@
 //! Tests of what a workload keeps when it loses its resource.
 
-use cabloy_crds::{resource::DeletionPolicy, switchover::Stage};
+use cabloy_crds::resource::DeletionPolicy;
+use cabloy_model::switchover::Stage;
 
 use super::{switchovers::committed, *};
 use crate::{KeptSettings, ObservedRevision, Removal, build_withdrawal, plan_removal};

@@ -1,8 +1,8 @@
 //! Tests of switchovers that a person forces, that run side by side, or that earlier pods prevent.
 
-use cabloy_crds::names::BOOT_FILE;
-use cabloy_crds::redis_edit::EditStep;
-use cabloy_crds::switchover::{Delay, Outage, OutageCause, Stage};
+use cabloy_model::names::BOOT_FILE;
+use cabloy_model::redis_edit::EditStep;
+use cabloy_model::switchover::{Delay, Outage, OutageCause, Stage};
 
 use super::switchovers::{committed, masters, outage};
 use super::*;

@@ -1,7 +1,9 @@
 //! Tests of the operator's part of a switchover.
 
-use cabloy_crds::redis_edit::EditStep;
-use cabloy_crds::switchover::{Commit, Outage, OutageCause, Stage, Switchover, SwitchoverProgress};
+use cabloy_model::redis_edit::EditStep;
+use cabloy_model::switchover::{
+    Commit, Outage, OutageCause, Stage, Switchover, SwitchoverProgress,
+};
 
 use super::*;
 use crate::Obstacle;

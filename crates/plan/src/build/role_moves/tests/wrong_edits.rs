@@ -1,8 +1,11 @@
 //! Tests of the test before a switch.
 
-use cabloy_crds::agent_status::{ConnectionTest, Problem};
-use cabloy_crds::redis_edit::{EditStep, TestFailure};
-use cabloy_crds::{problem::ProblemKind, switchover::Stage};
+use cabloy_model::{
+    problem::ProblemKind,
+    redis_edit::{EditStep, TestFailure},
+    reports::{agent_problem::Problem, agent_status::ConnectionTest},
+    switchover::Stage,
+};
 
 use super::*;
 

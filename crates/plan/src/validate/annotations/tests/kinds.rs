@@ -1,6 +1,6 @@
 //! What each kind of request does, and where its limits are. The present time is 12:00:00.
 
-use cabloy_crds::object_names::{
+use cabloy_model::object_names::{
     ABANDON_MOVE, CONFIRM_MOVE, DISMISS, RETRY, REWIND, SKIP_REDIS_TEST, TEST_NOTIFICATIONS,
 };
 
