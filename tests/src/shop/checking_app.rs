@@ -48,7 +48,7 @@ impl App for CheckingApp {
     }
 
     fn start(&self, container: &Container<'_>) -> Result<Option<Group>> {
-        let modules = std::env::join_paths(["cabloyjs", "vona"].map(npm::modules))?;
+        let modules = std::env::join_paths(["libraries/cabloyjs", "apps/vona"].map(npm::modules))?;
         let mut command = child_command(npm::node(npm::INSTALLED_NODE));
         command
             .arg(npm::fixture("apps/fixtures").join("switchover/bootstrap.js"))

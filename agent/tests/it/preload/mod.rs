@@ -68,7 +68,7 @@ impl Pod {
         }
         symlink(modules(), dir.path().join("node_modules")).unwrap();
         symlink(modules(), dir.path().join("app/node_modules")).unwrap();
-        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join(".");
+        let preload = Path::new(env!("CARGO_MANIFEST_DIR")).join("../preload");
         let entries = fs::read_dir(preload).unwrap().flatten();
         for script in entries.filter(|entry| entry.path().is_file()) {
             fs::copy(
