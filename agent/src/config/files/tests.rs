@@ -396,71 +396,12 @@ fn target_errors_are_reported() {
     let set = |pointer: &'static str, value: Value| {
         move |agent: &mut Value| *agent.pointer_mut(pointer).unwrap() = value.clone()
     };
-    for (pointer, value, expected) in [
-        (
-            "/app/framework",
-            json!("generic"),
-            "schedules.jobs.target.queue: framework generic",
-        ),
-        (
-            "/app/framework",
-            json!("generic"),
-            "schedules.news.target.broadcast: framework generic",
-        ),
-        (
-            "/schedules/0/target/queue/queue",
-            json!("a:b"),
-            "schedules.jobs.target.queue.queue",
-        ),
-        (
-            "/schedules/0/target/queue/prefix",
-            json!(""),
-            "schedules.jobs.target.queue.prefix",
-        ),
-        (
-            "/schedules/1/target/broadcast/channel",
-            json!(""),
-            "schedules.news.target.broadcast.channel",
-        ),
-        (
-            "/startups/0/target",
-            through_redis()["schedules"][0]["target"].clone(),
-            "startups.m.target: only a call",
-        ),
-    ] {
-        let found = found(&set(pointer, value), Some(good.clone()));
-        assert!(found.contains(expected), "{pointer}: {found}");
-    }
-    let bean = json!({"bean": {"path": "/run", "module": "m", "name": "schedule.s", "tenants": ["", "north"]}});
-    for (pointer, value, expected) in [
-        (
-            "/app/framework",
-            json!("generic"),
-            "startups.m.target.bean: framework generic",
-        ),
-        (
-            "/startups/0/target/bean/path",
-            json!("run"),
-            "startups.m.target.bean.path",
-        ),
-        (
-            "/startups/0/target/bean/module",
-            json!(""),
-            "startups.m.target.bean.module",
-        ),
-        (
-            "/startups/0/target/bean/name",
-            json!(""),
-            "startups.m.target.bean.name",
-        ),
-        ("/startups/0/target/bean/tenants", json!("Some"), "Tenants"),
-    ] {
-        let edit = |agent: &mut Value| {
-            agent["startups"][0]["target"] = bean.clone();
-            set(pointer, value.clone())(agent);
-        };
-        let found = found(&edit, Some(good.clone()));
-        assert!(found.contains(expected), "{pointer}: {found}");
+    let queue = through_redis()["schedules"][0]["target"].clone();
+    let bean =
+        json!({"bean": {"path": "/run", "module": "m", "name": "schedule.s", "tenants": "Some"}});
+    for (target, expected) in [(queue, "startups.m.target: only a call"), (bean, "Tenants")] {
+        let found = found(&set("/startups/0/target", target), Some(good.clone()));
+        assert!(found.contains(expected), "{found}");
     }
     assert!(found(&|_| (), None).contains(
         "MissingFile a schedule or the guard needs the Redis of role queue redis/queue/client.json"

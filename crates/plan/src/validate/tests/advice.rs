@@ -87,7 +87,7 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::RedisEvicts, Kind::RedisBusy], VONA, "redis.roles.model", "{host: new}"),
     (&[Kind::RedisFull], ALL, "queues.history", "{completed: 1000, failed: 1000}"),
     (&[Kind::KeyspaceShared], ALL, "app.sharedWith", "[staging/shop]"),
-    (&[Kind::AgentTaskPaused, Kind::NotGuarded], ALL, "agent.resources.limits.memory", "256Mi"),
+    (&[Kind::AgentTaskPaused, Kind::NotGuarded, Kind::QueuesUnknown], ALL, "agent.resources.limits.memory", "256Mi"),
     (&[Kind::TickUnknown], ALL, "schedules[].timeout", "2h"),
     (&[Kind::TicksMissed], ALL, "schedules[].catchUp", "{policy: Latest, window: 6h}"),
     (&[Kind::AllSuspended, Kind::Suspended], ALL, "schedules[].suspend", "false"),
