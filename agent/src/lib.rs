@@ -1,7 +1,8 @@
-//! Sidecar agent of a CabloyJS app. The agents elect one leader, which runs schedules and startup tasks in its app.
+//! Sidecar agent of a CabloyJS app. The agents elect one leader, which runs schedules and startup tasks in its app, and
+//! sends notifications to people.
 //!
-//! This crate does the I/O: `crates/redlock` elects, and `crates/engine` schedules. `crates/plan` renders the sidecar and
-//! the `ConfigMaps` that it reads.
+//! This crate does the I/O: `crates/redlock` elects, and `crates/engine` schedules. `crates/plan` renders the sidecar
+//! and the `ConfigMaps` that it reads.
 //!
 //! The modules stand in layers. Each imports only those below it, and `make lint` checks that.
 //!

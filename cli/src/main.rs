@@ -3,6 +3,7 @@
 mod cluster;
 mod command_groups;
 mod commands;
+mod dashboard;
 mod examples;
 mod exit_code;
 #[cfg(test)]
@@ -20,7 +21,6 @@ mod status_entries;
 mod suspension;
 mod terminal;
 mod user_request;
-mod web;
 
 use std::process::ExitCode;
 

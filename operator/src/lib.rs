@@ -1,7 +1,7 @@
 //! The operator watches `CabloyCluster` resources, writes their objects, and reports their state.
 //!
-//! It renders nothing itself: `crates/plan` renders the `ConfigMaps` and the sidecar. The agents elect their leader with
-//! `crates/redlock`, and the leader schedules with `crates/engine`.
+//! `crds` defines the resource, and `crates/plan` renders the `ConfigMaps` and the sidecar. The agents elect their
+//! leader with `crates/redlock`, and the leader schedules with `crates/engine`. The dashboard is part of `cli`.
 //!
 //! * `controller` reconciles each resource in five steps.
 //! * `watches` follows the objects of the cluster. `agent_poller` polls the agents, and `terminated_pods` finds pods

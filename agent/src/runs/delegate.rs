@@ -1,8 +1,8 @@
 //! Calls the app for the leader, for schedules with `runOn: AnyPod` and those whose route the leader's app lacks.
 //!
 //! The leader's app alone may lack the capacity for all runs, so the leader assigns some to other pods. This task
-//! executes the decisions of [`cabloy_engine::any_pod::Delegate`], and also carries the messages of this agent's engine.
-//! `links` sends them by Pub/Sub on the masters.
+//! executes the decisions of [`cabloy_engine::any_pod::Delegate`], and also carries the messages of this agent's
+//! engine. `links` sends them by Pub/Sub on the masters.
 
 mod links;
 

@@ -1,4 +1,4 @@
-//! `cabloy dashboard`: shows the schedules of a cluster in a browser. [`crate::web`] has the pages.
+//! `cabloy dashboard`: shows the schedules of a cluster in a browser. [`crate::dashboard`] has the pages.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::cluster::ClusterArgs;
+use crate::dashboard::Dashboard;
+use crate::dashboard::access::team::{PublicUrl, TeamAccess};
+use crate::dashboard::source::{Namespaces, Source};
 use crate::exit_code::Failure;
-use crate::web::Dashboard;
-use crate::web::access::team::{PublicUrl, TeamAccess};
-use crate::web::source::{Namespaces, Source};
 
 /// Options of `cabloy dashboard`.
 #[derive(Debug, Args)]

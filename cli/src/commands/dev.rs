@@ -41,12 +41,12 @@ use self::log::{Line, Log, whole_seconds};
 use self::session::Session;
 use self::signing_key::signing_key;
 use self::typed_commands::{commands, next, run_command};
+use crate::dashboard::Dashboard;
+use crate::dashboard::source::{self, LaptopRequest, Source, read_history};
 use crate::exit_code::Failure;
 use crate::format::local_zone;
 use crate::manifest;
 use crate::terminal::sanitize;
-use crate::web::Dashboard;
-use crate::web::source::{self, LaptopRequest, Source, read_history};
 
 /// Interval at which the agents are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

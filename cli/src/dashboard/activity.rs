@@ -316,8 +316,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::pages::tests::page;
     use crate::fixtures::{history, now, state, zone};
-    use crate::web::pages::tests::page;
 
     #[test]
     fn a_failure_leads_the_lanes_and_a_deploy_stands_at_its_time() {

@@ -37,7 +37,7 @@ pub fn list_of(app: &App, path: &str, fields: &BTreeMap<String, String>) -> Stri
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::web::frame::fields;
+    use crate::dashboard::frame::fields;
 
     #[test]
     fn an_error_page_leads_to_the_list_of_its_subject() {

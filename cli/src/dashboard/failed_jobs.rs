@@ -89,8 +89,8 @@ impl FailedPage {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dashboard::pages::tests::page;
     use crate::fixtures::{failed_jobs, now};
-    use crate::web::pages::tests::page;
 
     fn html(pattern: &str, failed: &FailedJobs) -> String {
         let jobs = JobSelector {

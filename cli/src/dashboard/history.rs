@@ -185,8 +185,8 @@ fn plot(w: &'static Words, rows: &[Row], zone: &TimeZone) -> Option<Plot> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dashboard::language::EN;
     use crate::fixtures::{history, zone};
-    use crate::web::language::EN;
 
     #[test]
     fn the_plot_places_runs_by_time_and_duration_and_marks_failures() {

@@ -175,8 +175,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::pages::tests::{main_button, page};
     use crate::fixtures::{job, zone};
-    use crate::web::pages::tests::{main_button, page};
 
     fn failed(error: &str) -> Job {
         let stack = "TypeError: <b>\n    at render (/app/invoice.js:12:7)";

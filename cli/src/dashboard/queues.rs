@@ -169,9 +169,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::language::EN;
+    use crate::dashboard::pages::tests::page;
     use crate::fixtures::{job, now, queues};
-    use crate::web::language::EN;
-    use crate::web::pages::tests::page;
 
     fn html(report: Result<QueueReport, String>, filter: &str) -> String {
         let page = QueuesPage {

@@ -53,8 +53,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::language::EN;
     use crate::fixtures::state;
-    use crate::web::language::EN;
 
     #[test]
     fn a_request_is_said_to_wait_while_the_operator_is_down() {

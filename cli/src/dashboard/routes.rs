@@ -245,11 +245,11 @@ mod tests {
 
     use super::*;
     use crate::cluster::ClusterArgs;
+    use crate::dashboard::access::Access;
+    use crate::dashboard::access::user::UserAccess;
+    use crate::dashboard::cache::Entry;
+    use crate::dashboard::source::{Audience, Namespaces, Source};
     use crate::fixtures::state;
-    use crate::web::access::Access;
-    use crate::web::access::user::UserAccess;
-    use crate::web::cache::Entry;
-    use crate::web::source::{Audience, Namespaces, Source};
 
     const TOO_SLOW: &str = "The cluster does not answer in time.";
 

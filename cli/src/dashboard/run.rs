@@ -173,8 +173,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::pages::tests::page;
     use crate::fixtures::{history, state, zone};
-    use crate::web::pages::tests::page;
 
     #[test]
     fn a_run_shows_its_release_the_end_of_its_log_and_repeats_its_own_tick() {

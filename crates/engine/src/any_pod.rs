@@ -1,7 +1,7 @@
 //! Runs of schedules with `runOn: AnyPod`. The leader decides, and another agent calls its own app.
 //!
-//! Such an agent is a *delegate*. Leader and delegates exchange [`Message`]s, which may be lost, late or repeated. Only the
-//! ledger says what has happened. `docs/internals/protocol.md` has the rules, R1 to R4.
+//! Such an agent is a *delegate*. Leader and delegates exchange [`Message`]s, which may be lost, late or repeated. Only
+//! the ledger says what has happened. `docs/internals/protocol.md` has the rules, R1 to R4.
 //!
 //! * `message`: the messages
 //! * `delegate`: the decisions of a delegate. Those of the leader are in [`crate::core`]

@@ -5,9 +5,9 @@
 //! ([`crate::result_write`]). If this is not possible, the next attempt waits for the deadline.
 //!
 //! An app that does not remember runs would start the run a second time. So the agent queries only apps that do
-//! ([`Target::is_idempotent`](cabloy_model::files::agent_config::target::Target::is_idempotent)), and marks the request as a query. The
-//! app may have restarted and forgotten the run. It must not start the run again then, because another agent may
-//! already have started the next attempt.
+//! ([`Target::is_idempotent`](cabloy_model::files::agent_config::target::Target::is_idempotent)), and marks the request
+//! as a query. The app may have restarted and forgotten the run. It must not start the run again then, because another
+//! agent may already have started the next attempt.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! * [`files`] has what the operator writes for agents and apps, and [`reports`] has what agents answer.
 //! * [`syntax`] has the texts that all read in the same way, such as cron expressions and durations.
-//! * Each other module is one concept that these have in common, such as a [`problem`] or the backoff of a [`retry`].
+//! * Each other module is one concept that these have in common, such as a [`problem`] or a [`request`].
 //!
 //! The feature `schema` describes the types that are part of the resource, for `cabloy-crds`.
 

@@ -1,6 +1,6 @@
-//! Retries of failed runs: the defaults, and the delay before each attempt.
+//! Retries of failed runs: the policy, and its defaults.
 //!
-//! `crates/engine/src/runs/retry.rs` decides whether a run is retried.
+//! `crates/engine/src/runs/retry.rs` decides whether a run is retried, and after which backoff.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,40 +42,11 @@ impl Retry {
         limit: 5,
         ..Self::SCHEDULE
     };
-
-    /// Returns the delay before `attempt` in milliseconds. The first retry is attempt 2.
-    #[must_use]
-    pub fn delay_ms(&self, attempt: u32) -> u64 {
-        let retries = i32::try_from(attempt.saturating_sub(2)).unwrap_or(i32::MAX);
-        // The float saturates at infinity, and the cast at `u64::MAX`. `max_delay_ms` then limits both.
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            clippy::cast_precision_loss,
-            reason = "delays are cut down to max_delay_ms"
-        )]
-        let delay = (self.initial_delay_ms as f64 * self.factor.powi(retries)) as u64;
-        delay.min(self.max_delay_ms)
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn retries_wait_longer_each_time_up_to_the_longest() {
-        let retry = Retry {
-            limit: 9,
-            initial_delay_ms: 1_000,
-            factor: 2.0,
-            max_delay_ms: 5_000,
-        };
-        assert_eq!(
-            [2, 3, 4, 5, 4_000_000_000].map(|attempt| retry.delay_ms(attempt)),
-            [1_000, 2_000, 4_000, 5_000, 5_000]
-        );
-    }
 
     #[test]
     fn retry_after_waits_at_most_a_day_and_is_ignored_beyond_a_year() {

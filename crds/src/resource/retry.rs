@@ -1,4 +1,4 @@
-//! The field `retry`. Its defaults and its backoff are in `crates/model/src/retry.rs`.
+//! The field `retry`. Its defaults are in `crates/model/src/retry.rs`.
 
 use cabloy_model::syntax::duration::Duration;
 use kube::KubeSchema;

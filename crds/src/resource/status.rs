@@ -332,8 +332,8 @@ impl ScheduleStatus {
         })
     }
 
-    /// Returns the status as evidence for [`cabloy_diagnosis::schedule_state::evaluate`]. `None` if it has no state that this
-    /// version knows.
+    /// Returns the status as evidence for [`cabloy_diagnosis::schedule_state::evaluate`]. `None` if it has no state
+    /// that this version knows.
     #[must_use]
     pub fn stored(&self) -> Option<Stored> {
         let health = Health::named(self.state.as_ref()?)?;

@@ -25,8 +25,8 @@ struct Args {
     /// Run only this seed, with a trace.
     #[arg(long)]
     seed: Option<u64>,
-    /// Remove a rule, by its name in crates/redlock/src/rule.rs or crates/engine/src/safeguards.rs. The run should then find a
-    /// violation.
+    /// Remove a rule, by its name in crates/redlock/src/rule.rs or crates/engine/src/safeguards.rs. The run should then
+    /// find a violation.
     #[arg(long)]
     without: Vec<String>,
     /// Run only the seeds of this profile, by its number in tests/sim/src/profile.rs.

@@ -1,5 +1,5 @@
-//! Checks what the releases of a real app change. `tests/apps/fixtures/native/work.cjs` derives that from the version: the
-//! column that its jobs need, the timetable of schedule `stock`, and whether it has schedule `extra`.
+//! Checks what the releases of a real app change. `tests/apps/fixtures/native/work.cjs` derives that from the version:
+//! the column that its jobs need, the timetable of schedule `stock`, and whether it has schedule `extra`.
 
 use k8s_openapi::jiff::Timestamp;
 

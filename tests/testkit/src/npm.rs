@@ -75,7 +75,8 @@ pub fn available() -> Result<(), Unavailable> {
 /// Name of the Node.js that this machine has, for [`node`].
 pub const INSTALLED_NODE: &str = "installed";
 
-/// Returns the path of [`INSTALLED_NODE`], of `node24` in `tests/preload`, or of a version in `tests/libraries/node-versions`.
+/// Returns the path of [`INSTALLED_NODE`], of `node24` in `tests/preload`, or of a version in
+/// `tests/libraries/node-versions`.
 ///
 /// # Panics
 /// Node.js is missing, or the versions cannot be installed.

@@ -463,8 +463,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::pages::{Filter, SchedulesPage, tests::page};
     use crate::fixtures::{self, golden, shop, state, zone};
-    use crate::web::pages::{Filter, SchedulesPage, tests::page};
 
     #[test]
     fn a_missed_run_has_its_symbol_and_the_command_that_runs_it() {

@@ -1,6 +1,6 @@
 //! Decides who may see the dashboard that a team shares. Without the key, a request gets no data.
 //!
-//! People enter the key into the form of `web::sign_in`. Scripts send it as a password, or as
+//! People enter the key into the form of `dashboard::sign_in`. Scripts send it as a password, or as
 //! `?key=`. A cookie remembers it, so a link in a chat then opens its page at once.
 
 use std::path::PathBuf;

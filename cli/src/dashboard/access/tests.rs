@@ -9,9 +9,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
 use super::team::TeamAccess;
+use crate::dashboard::source::{Laptop, Source};
+use crate::dashboard::{Dashboard, LIMITS};
 use crate::fixtures::state;
-use crate::web::source::{Laptop, Source};
-use crate::web::{Dashboard, LIMITS};
 
 const BROWSER: &str = "accept: text/html,application/xhtml+xml\r\n";
 

@@ -10,15 +10,15 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::{Row, View, cause, past_ticks, row};
+use crate::dashboard::action::{Action, Actions};
+use crate::dashboard::history::PastRuns;
+use crate::dashboard::language::Words;
+use crate::dashboard::layout::Page;
+use crate::dashboard::widgets::{started_by, times};
 use crate::format::zone_name;
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::schedule::{Schedule, Settings};
-use crate::web::action::{Action, Actions};
-use crate::web::history::PastRuns;
-use crate::web::language::Words;
-use crate::web::layout::Page;
-use crate::web::widgets::{started_by, times};
 
 #[derive(Template)]
 #[template(path = "schedule.html")]
@@ -204,8 +204,8 @@ mod tests {
     use cabloy_model::reports::history::History;
 
     use super::*;
+    use crate::dashboard::pages::tests::{main_button, page};
     use crate::fixtures::zone;
-    use crate::web::pages::tests::{main_button, page};
 
     #[test]
     fn an_open_run_is_shown_with_start_pod_deadline_and_a_button() {

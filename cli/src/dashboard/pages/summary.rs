@@ -12,11 +12,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::{View, why};
+use crate::dashboard::language::Words;
+use crate::dashboard::layout::{Page, ProblemRow};
+use crate::dashboard::widgets::link_to;
 use crate::model::app::{App, AppState};
 use crate::status_entries::{StatusEntry, Topic, status_entries};
-use crate::web::language::Words;
-use crate::web::layout::{Page, ProblemRow};
-use crate::web::widgets::link_to;
 
 /// Maximum number of schedules whose problem stands at the top of the page.
 const MAX_PROBLEMS: usize = 5;
@@ -171,8 +171,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::pages::tests::page;
     use crate::fixtures::{state, zone};
-    use crate::web::pages::tests::page;
 
     #[test]
     fn schedules_are_not_said_to_run_while_no_pod_leads() {

@@ -9,13 +9,13 @@ use cabloy_model::task_id::is_native;
 use jiff::Timestamp;
 
 use super::Verb;
+use crate::dashboard::language::Words;
 use crate::exit_code::Failure;
 use crate::format::local_zone;
 use crate::model::app::App;
 use crate::model::failed_ticks::Repair;
 use crate::model::open_runs::open_until;
 use crate::model::schedule::Schedule;
-use crate::web::language::Words;
 
 /// What a confirmation shows, and what its form sends.
 #[derive(Debug, Default)]
@@ -181,8 +181,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::dashboard::language::EN;
     use crate::fixtures::state;
-    use crate::web::language::EN;
 
     /// Returns the first line of a confirmation with its remarks and fields, or the refusal.
     fn summary(app: &App, verb: Verb, name: &str, tick: Option<&str>) -> String {

@@ -1,7 +1,7 @@
 //! Decisions of an agent that calls its app for the leader.
 //!
-//! A delegate acts only on a ticket that it remembers, and it remembers the attempts of each ticket as long as the ticket
-//! itself. So no clock can make it start an attempt twice.
+//! A delegate acts only on a ticket that it remembers, and it remembers the attempts of each ticket as long as the
+//! ticket itself. So no clock can make it start an attempt twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Polls the ledger for the results of attempts that other agents make. A former leader or a delegate records its result
-//! there, and this leader may get no message about it.
+//! Polls the ledger for the results of attempts that other agents make. A former leader or a delegate records its
+//! result there, and this leader may get no message about it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

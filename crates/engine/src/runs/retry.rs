@@ -134,7 +134,7 @@ impl Run {
             OutcomeKind::Failed if self.has_retry_left(attempt, policy) => {
                 // The backoff grows only with the attempts that count.
                 let next_attempt = self.counted_attempts(attempt, policy) + 1;
-                let backoff_ms = policy.retry.delay_ms(next_attempt);
+                let backoff_ms = backoff_ms(&policy.retry, next_attempt);
                 backoff_ms.max(outcome.retry_after_ms())
             }
             _ => {
@@ -189,4 +189,37 @@ fn finished(
         attempts: attempt.number,
         ..FinishedRun::done(now)
     })
+}
+
+/// Returns the delay before `attempt` in milliseconds. The first retry is attempt 2.
+fn backoff_ms(retry: &Retry, attempt: u32) -> u64 {
+    let retries = i32::try_from(attempt.saturating_sub(2)).unwrap_or(i32::MAX);
+    // The float saturates at infinity, and the cast at `u64::MAX`. `max_delay_ms` then limits both.
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        clippy::cast_precision_loss,
+        reason = "delays are cut down to max_delay_ms"
+    )]
+    let delay = (retry.initial_delay_ms as f64 * retry.factor.powi(retries)) as u64;
+    delay.min(retry.max_delay_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retries_wait_longer_each_time_up_to_the_longest() {
+        let retry = Retry {
+            limit: 9,
+            initial_delay_ms: 1_000,
+            factor: 2.0,
+            max_delay_ms: 5_000,
+        };
+        assert_eq!(
+            [2, 3, 4, 5, 4_000_000_000].map(|attempt| backoff_ms(&retry, attempt)),
+            [1_000, 2_000, 4_000, 5_000, 5_000]
+        );
+    }
 }

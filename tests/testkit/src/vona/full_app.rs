@@ -1,5 +1,5 @@
-//! Runs a complete Vona app (`tests/apps/vona/app/server.mjs`): all modules of a production app, with a database, tenants
-//! and a web server.
+//! Runs a complete Vona app (`tests/apps/vona/app/server.mjs`): all modules of a production app, with a database,
+//! tenants and a web server.
 //!
 //! A [`Project`] is a copy of the app with its npm packages. It is built at each start. A [`Pod`] runs what a container
 //! would run.

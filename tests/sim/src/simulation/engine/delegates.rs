@@ -1,4 +1,5 @@
-//! Runs on other pods than the leader's: the messages on their way, and each agent's delegate (`agent/src/runs/delegate.rs`).
+//! Runs on other pods than the leader's: the messages on their way, and each agent's delegate
+//! (`agent/src/runs/delegate.rs`).
 
 use cabloy_engine::any_pod::{
     self, DelegateAction, DelegateContext, Envelope, Message, TICKET_LIFETIME,
