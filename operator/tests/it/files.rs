@@ -128,13 +128,17 @@ fn saved(rng: &mut StdRng, text: &str) -> Vec<u8> {
 /// Data of the `ConfigMaps` by name, or the reason of a refusal.
 type Outcome = Result<BTreeMap<String, Value>, String>;
 
-/// Returns name and data of a `ConfigMap`, without what only a cluster has: the epoch, the id from the UID, and the
-/// version from the operator's clock.
+/// Returns name and data of a `ConfigMap`, without what only a cluster has: the epoch, the resource's UID with
+/// the id from it, and the times from the operator's clock.
 fn comparable(map: &Value) -> (String, Value) {
     let mut data = map["data"].clone();
     if let Some(file) = data.get_mut("agent.json") {
         let json: Value = serde_json::from_str(file.as_str().unwrap()).unwrap();
-        let anonymous = text(file).replace(json["installation"]["id"].as_str().unwrap(), "");
+        let mut anonymous = text(file);
+        for pointer in ["/installation/id", "/resource/uid", "/resource/since"] {
+            let value = json.pointer(pointer).unwrap().as_str().unwrap();
+            anonymous = anonymous.replace(value, "");
+        }
         let lines = anonymous.lines();
         *file = lines.filter(|line| !line.contains("\"epoch\"")).collect();
     }
