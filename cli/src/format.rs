@@ -13,10 +13,11 @@ const UNNAMED_ZONE: &str = "local time";
 
 /// Returns the time zone of this computer.
 pub fn local_zone() -> TimeZone {
-    // Debian calls UTC `Etc/UTC`.
-    let zone = TimeZone::try_system().ok();
-    zone.filter(|zone| zone.iana_name() != Some("Etc/UTC"))
-        .unwrap_or(TimeZone::UTC)
+    match TimeZone::try_system() {
+        // Debian calls UTC `Etc/UTC`, and people know the short name.
+        Ok(zone) if zone.iana_name() != Some("Etc/UTC") => zone,
+        _ => TimeZone::UTC,
+    }
 }
 
 /// Returns the name of a zone, such as `Asia/Shanghai`.

@@ -1,8 +1,7 @@
 //! The one list of what a person should know about an app. `cabloy status` and the first page of
 //! the dashboard both show all of it, so neither can hide what the other one names.
 //!
-//! To add an entry, write a method of [`Collector`], and call it in [`status_entries`]. This module does no
-//! I/O.
+//! To add an entry, write a method of [`Collector`], and call it in [`status_entries`]. This module does no I/O.
 
 use std::collections::BTreeSet;
 
@@ -85,7 +84,7 @@ pub fn status_entries(
 }
 
 impl StatusEntry {
-    /// Creates an entry that needs no action, and of which there is no more to see.
+    /// Creates an entry that only informs. It has no remedy, command or page.
     fn note(topic: Topic, title: &str, text: String) -> Self {
         Self {
             topic,

@@ -175,7 +175,7 @@ async fn run_steps(
     }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
     let before = status_writer::last_status(context, identity, resource.status.as_ref());
-    // If somebody deletes the agents' file, the new one gets the token of the status. So scripts keep their access.
+    // Somebody may delete the agents' file. Reuse the token from the status then, so that scripts with it still work.
     let known_token = before
         .as_ref()
         .and_then(|status| status.agent_token.clone());

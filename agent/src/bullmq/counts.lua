@@ -121,7 +121,9 @@ end
 --- Adds the events before the newest one, which has `spent` bytes. Returns whether the hour has no further ones.
 local function add_older_events(all, root, spent)
   local size = redis.pcall('MEMORY', 'USAGE', root .. 'events', 'SAMPLES', '0')
-  local count = type(size) == 'number' and size < SMALL_STREAM and MAX_EVENTS - 1 or 1
+  local count = 1
+  -- An ACL may forbid the command.
+  if type(size) == 'number' and size < SMALL_STREAM then count = MAX_EVENTS - 1 end
   while #all < MAX_EVENTS and spent <= BUDGET do
     local known = #all
     spent = spent + (add_events(all, root, before(all[known][1]), count) or 0)
@@ -222,7 +224,9 @@ local function read_events(queue, root, summary)
 
   local is_complete = add_older_events(events, root, spent)
   local seen = failures_in_events(root, events)
-  if not (seen.last and seen.last.attempts) then
+  -- The error of a job that waits for its next attempt is in no list of failed jobs.
+  local has_failed_attempt = seen.last and seen.last.attempts
+  if not has_failed_attempt then
     queue.eventSummary = events[1][1] .. ' ' .. seen.failures .. (seen.isFailing and '!' or '')
   end
   return seen, is_complete

@@ -7,7 +7,7 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
-use http::{Method, Request, Response, Uri};
+use http::{Method, Request, Response, StatusCode, Uri};
 use hyper_util::client::proxy::matcher::Intercept;
 use reqwest::{Client, Proxy, redirect};
 use tokio_rustls::rustls;
@@ -91,20 +91,27 @@ pub(crate) async fn send(
 
     let sent = async {
         let sent = exchange(&client, request).await.map_err(failure);
-        // The library hides the status with which a proxy refuses a tunnel, such as 403 for a host that it forbids.
-        if needs_tunnel
-            && let Err(SendError::Connect(..)) = sent
-            && let tunnel = client.request(Method::CONNECT, format!("http://{server}"))
-            && let Ok(answer) = tunnel.send().await
-            && !answer.status().is_success()
-        {
-            let refusal = format!("the proxy answers {}", answer.status());
-            return Err(SendError::Connect(place.clone(), refusal));
+        if !needs_tunnel || !matches!(sent, Err(SendError::Connect(..))) {
+            return sent;
         }
-        sent
+        match tunnel_refusal(&client, &server).await {
+            Some(status) => {
+                let refusal = format!("the proxy answers {status}");
+                Err(SendError::Connect(place.clone(), refusal))
+            }
+            None => sent,
+        }
     };
     let sent = tokio::time::timeout(timeout, Box::pin(sent)).await;
     sent.map_err(|_| SendError::Timeout(place.clone(), timeout.as_secs()))?
+}
+
+/// Asks the proxy again for a tunnel, and returns the status if it refuses. reqwest hides that status, such as 403 for
+/// a host that the proxy forbids.
+async fn tunnel_refusal(client: &Client, server: &str) -> Option<StatusCode> {
+    let request = client.request(Method::CONNECT, format!("http://{server}"));
+    let status = request.send().await.ok()?.status();
+    (!status.is_success()).then_some(status)
 }
 
 fn client(tls: &Tls, proxy: Option<&Intercept>) -> reqwest::Result<Client> {

@@ -26,7 +26,7 @@ use crate::runs::{Attempt, NextStep, Outcome, Run, elapsed, saturating_add, trun
 use crate::safeguards::{Rule, Rules};
 use crate::silent_runs::HeartbeatMonitor;
 use crate::startup::{
-    Capabilities, Delegation, RuntimeEnvironment, StartupPlan, StartupRuns, Task, TaskPod,
+    Capabilities, OtherWorkloads, RuntimeEnvironment, StartupPlan, StartupRuns, Task, TaskPod,
     TaskStep, is_outdated,
 };
 
@@ -65,7 +65,7 @@ pub struct StartupGate {
     runs: StartupRuns,
     done: BTreeSet<String>,
     /// Tasks in `done` whose route this pod lacks, with the workload that has done them.
-    delegated: BTreeMap<String, String>,
+    done_by_others: BTreeMap<String, String>,
     /// Attempts of this pod after which no workload was left to ask, and which the history has.
     reported_attempts: BTreeSet<String>,
     open: bool,
@@ -95,7 +95,7 @@ impl StartupGate {
             is_planned: false,
             container_started: None,
             runs: StartupRuns::new(),
-            delegated: BTreeMap::new(),
+            done_by_others: BTreeMap::new(),
             reported_attempts: BTreeSet::new(),
             done: BTreeSet::new(),
             open: false,
@@ -196,10 +196,10 @@ impl StartupGate {
             }
             if self.runs.get(&id).is_some_and(Run::is_done) {
                 self.done.insert(id);
-            } else if let Some(TaskStep::Delegated(Delegation::Done(workload))) =
+            } else if let Some(TaskStep::LeftToOthers(OtherWorkloads::Done(workload))) =
                 self.step_in(plan, task, now)
             {
-                self.delegated.insert(id.clone(), workload.to_owned());
+                self.done_by_others.insert(id.clone(), workload.to_owned());
                 self.done.insert(id);
             }
         }
@@ -271,7 +271,7 @@ impl StartupGate {
             && !succeeded_in.contains(workload)
             && let Some(other) = succeeded_in.first()
         {
-            return Some(TaskStep::Delegated(Delegation::Done(other)));
+            return Some(TaskStep::LeftToOthers(OtherWorkloads::Done(other)));
         }
         Some(task.own_step(run, now))
     }
@@ -318,7 +318,7 @@ impl StartupGate {
     pub fn take_routeless_tasks(&mut self, now: Timestamp) -> Vec<(String, FinishedRun, Row)> {
         let mut routeless = Vec::new();
         for task in self.plan.tasks_with(StartupRun::OncePerRevision) {
-            if let Some(TaskStep::Delegated(Delegation::Failed(summary))) =
+            if let Some(TaskStep::LeftToOthers(OtherWorkloads::Failed(summary))) =
                 self.next_step(task, now)
                 && let Some(run) = self.runs.get(&task.id())
                 && run.origin().is_some_and(|(_, pod)| pod == self.member.pod)
@@ -342,7 +342,7 @@ impl StartupGate {
                 Some(
                     TaskStep::Own(NextStep::Finished(_))
                         | TaskStep::Superseded
-                        | TaskStep::Delegated(Delegation::Failed(_))
+                        | TaskStep::LeftToOthers(OtherWorkloads::Failed(_))
                 )
             )
         };
@@ -423,8 +423,8 @@ impl StartupGate {
             let id = task.id();
             let unknown = Run::new(task.id());
             let run = self.runs.get(&id).unwrap_or(&unknown);
-            let step = if let Some(workload) = self.delegated.get(&id) {
-                TaskStep::Delegated(Delegation::Done(workload))
+            let step = if let Some(workload) = self.done_by_others.get(&id) {
+                TaskStep::LeftToOthers(OtherWorkloads::Done(workload))
             } else if self.done.contains(&id) {
                 return match task.blocking_run(&self.runs, now) {
                     Some(other) => task.blocked_status(run, other, now),

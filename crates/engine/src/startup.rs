@@ -22,7 +22,7 @@ use cabloy_model::files::agent_config::{AgentFile, Revision, Startup};
 pub use self::blocks::Blocks;
 pub use self::capabilities::Capabilities;
 pub use self::next_step::StartupRuns;
-pub(crate) use self::next_step::{Delegation, TaskPod, TaskStep};
+pub(crate) use self::next_step::{OtherWorkloads, TaskPod, TaskStep};
 use self::other_revisions::OtherRevisions;
 use crate::record_id::RecordId;
 use crate::runs::Policy;

@@ -242,12 +242,12 @@ mod tests {
     #[test]
     fn corrections_outside_of_the_resource_are_noticed_within_a_minute() {
         let identity = ClusterRef::default();
-        let held = |why| {
+        let status_if = |why| {
             let now = Timestamp::now();
             status::not_reconciled(&identity, why, "Reason", "message", None, now).0
         };
         assert_eq!(
-            requeue_interval(&held(NotReconciled::Malformed), Timestamp::now()),
+            requeue_interval(&status_if(NotReconciled::Malformed), Timestamp::now()),
             STALLED_REQUEUE
         );
         assert_eq!(

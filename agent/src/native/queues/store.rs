@@ -40,9 +40,9 @@ pub(crate) fn list_key(prefix: &str) -> String {
 /// Reason for a count.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Purpose {
-    /// Somebody has asked for it.
+    /// Somebody has asked for it, so it reads the events of all queues.
     Request,
-    /// The leader repeats it all day.
+    /// The leader repeats it all day, so it skips the events that the guard reads.
     Watch,
 }
 

@@ -194,7 +194,7 @@ impl Core {
             | TaskStep::RetryAt(..)
             | TaskStep::BlockedBy(_)
             | TaskStep::Superseded
-            | TaskStep::Delegated(_) => None,
+            | TaskStep::LeftToOthers(_) => None,
         }
     }
 }

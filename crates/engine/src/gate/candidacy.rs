@@ -70,7 +70,7 @@ impl StartupGate {
                     | TaskStep::WaitFor(_)
                     | TaskStep::BlockedBy(_)
                     | TaskStep::Superseded
-                    | TaskStep::Delegated(_),
+                    | TaskStep::LeftToOthers(_),
                 ) => continue,
             };
             // `Candidacy` is ordered by urgency: `Withdrawn` < `Reserve` < `Candidate` < `NeedsLease`.

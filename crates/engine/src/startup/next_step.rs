@@ -47,7 +47,7 @@ pub(crate) enum TaskStep<'a> {
     /// An attempt is due, but a newer revision has succeeded.
     Superseded,
     /// The pod's app lacks the route.
-    Delegated(Delegation<'a>),
+    LeftToOthers(OtherWorkloads<'a>),
 }
 
 impl TaskStep<'_> {
@@ -71,7 +71,7 @@ impl TaskStep<'_> {
 
 /// State of a task that a pod leaves to other workloads.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Delegation<'a> {
+pub(crate) enum OtherWorkloads<'a> {
     /// These workloads may have the route, and none of them has succeeded yet.
     Pending(Vec<&'a str>),
     /// This workload has succeeded with another revision of the task.
@@ -97,20 +97,20 @@ impl StartupPlan {
         }
 
         let is_new_pod = task.has_rounds() && own.allows_round_for(pod.created);
-        let delegation = if self.rules.enforce(Rule::RememberMissingRoute) {
-            task.delegation(runs, pod.workload, now)
+        let other_workloads = if self.rules.enforce(Rule::RememberMissingRoute) {
+            task.other_workloads(runs, pod.workload, now)
         } else {
             None
         };
-        let due = match (delegation, next) {
-            (Some(Delegation::Failed(_)), _) | (None, NextStep::Finished(_)) if is_new_pod => {
+        let due = match (other_workloads, next) {
+            (Some(OtherWorkloads::Failed(_)), _) | (None, NextStep::Finished(_)) if is_new_pod => {
                 TaskStep::StartRound
             }
             // The workload with the route shares this run, and has failed.
-            (Some(Delegation::Pending(_)), next @ NextStep::Finished(_)) => {
+            (Some(OtherWorkloads::Pending(_)), next @ NextStep::Finished(_)) => {
                 return Some(TaskStep::Own(next));
             }
-            (Some(delegation), _) => return Some(TaskStep::Delegated(delegation)),
+            (Some(other_workloads), _) => return Some(TaskStep::LeftToOthers(other_workloads)),
             // An attempt that did not reach the app is no failure.
             (None, NextStep::Claim(_)) if is_new_pod && !own.is_not_started() => {
                 TaskStep::StartRound
@@ -252,12 +252,12 @@ impl Task {
     }
 
     /// Returns how far the other workloads are with this task, or `None` if it is for `own_workload` to try.
-    fn delegation<'a>(
+    fn other_workloads<'a>(
         &'a self,
         runs: &StartupRuns,
         own_workload: &str,
         now: Timestamp,
-    ) -> Option<Delegation<'a>> {
+    ) -> Option<OtherWorkloads<'a>> {
         if !self.lacks_route(runs, own_workload) {
             return None;
         }
@@ -278,21 +278,21 @@ impl Task {
             } else if run.is_some_and(|run| has_answered_404(run, name)) {
                 asked.insert(name);
             } else if self.has_succeeded(&other.current, runs) {
-                return Some(Delegation::Done(name));
+                return Some(OtherWorkloads::Done(name));
             } else {
                 pending.push(name.as_str());
             }
         }
 
         if !pending.is_empty() {
-            return Some(Delegation::Pending(pending));
+            return Some(OtherWorkloads::Pending(pending));
         }
 
         // If the latest attempt had another result, its workload has left since. Then this one is asked again.
         let mut failed = own.clone();
         let has_failed = failed.fail_for_missing_route(&asked);
         match failed.next(&self.policy(), now) {
-            NextStep::Finished(summary) if has_failed => Some(Delegation::Failed(summary)),
+            NextStep::Finished(summary) if has_failed => Some(OtherWorkloads::Failed(summary)),
             _ => None,
         }
     }

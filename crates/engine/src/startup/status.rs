@@ -11,7 +11,7 @@ use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
 
 use super::next_step::OUTAGE_RETRY_DELAY;
-use super::{Delegation, Task, TaskStep};
+use super::{OtherWorkloads, Task, TaskStep};
 use crate::record_id::RecordId;
 use crate::runs::{COMMAND_OUT_OF_MEMORY, NextStep, Outcome, Run, Stop};
 
@@ -75,7 +75,7 @@ impl Task {
                  rollout, or roll back to this release if it starts on the migrated database"
                     .into(),
             ),
-            TaskStep::Delegated(delegation) => describe_delegation(delegation),
+            TaskStep::LeftToOthers(other_workloads) => describe_other_workloads(other_workloads),
         };
         let (awaited, attempt) = match step {
             TaskStep::WaitFor(other) => (*other, other.attempt()),
@@ -95,7 +95,7 @@ impl Task {
             state,
             silent,
             lost_pod: if silent { awaited.lost_pod() } else { None },
-            delegated: matches!(step, TaskStep::Delegated(_)),
+            delegated: matches!(step, TaskStep::LeftToOthers(_)),
             is_blocked: blocks_itself || matches!(step, TaskStep::BlockedBy(_)),
             start: run.running().and(run.origin()).map(|(at, _)| at),
             deadline,
@@ -221,9 +221,9 @@ fn describe_other(task: &str, other: &Run) -> Message {
     ]
 }
 
-fn describe_delegation(delegation: &Delegation<'_>) -> (StartupState, Message) {
-    match delegation {
-        Delegation::Pending(workloads) => (
+fn describe_other_workloads(other_workloads: &OtherWorkloads<'_>) -> (StartupState, Message) {
+    match other_workloads {
+        OtherWorkloads::Pending(workloads) => (
             StartupState::Pending,
             format!(
                 "this app lacks the route, so it waits until workload {} has run the task for \
@@ -232,10 +232,10 @@ fn describe_delegation(delegation: &Delegation<'_>) -> (StartupState, Message) {
             )
             .into(),
         ),
-        Delegation::Done(workload) => (
+        OtherWorkloads::Done(workload) => (
             StartupState::Done,
             message!["this app lacks the route, and workload {workload} has run the task"],
         ),
-        Delegation::Failed(summary) => failure(summary),
+        OtherWorkloads::Failed(summary) => failure(summary),
     }
 }

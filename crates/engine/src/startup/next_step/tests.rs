@@ -98,7 +98,7 @@ fn step(file: &AgentFile, hash: &str, created: i64, records: &[Record]) -> Strin
     match plan.next_step(task, &runs, pod, at(NOW)).unwrap() {
         TaskStep::Own(NextStep::Finished(summary)) => format!("{:?}", summary.verdict),
         TaskStep::WaitFor(run) => format!("WaitFor({})", run.id),
-        TaskStep::Delegated(Delegation::Failed(summary)) => summary.message.to_string(),
+        TaskStep::LeftToOthers(OtherWorkloads::Failed(summary)) => summary.message.to_string(),
         other => format!("{other:?}"),
     }
 }
@@ -190,7 +190,7 @@ fn only_a_pod_that_was_created_after_the_failure_starts_a_round_and_only_one() {
 
 #[test]
 fn a_worker_without_the_route_follows_the_release_of_web() {
-    let waits = r#"Delegated(Pending(["web"]))"#;
+    let waits = r#"LeftToOthers(Pending(["web"]))"#;
     let worker = not_found("r2", "worker");
     let shared = file(&[("a", "web", 2, "r2"), ("w", "worker", 2, "r2")]);
     assert_eq!(step(&shared, "w", 0, std::slice::from_ref(&worker)), waits);
@@ -204,7 +204,7 @@ fn a_worker_without_the_route_follows_the_release_of_web() {
     assert_eq!(step(&own_image, "w", 0, &records[..1]), waits);
     assert_eq!(
         step(&own_image, "w", 0, &records),
-        r#"Delegated(Done("web"))"#
+        r#"LeftToOthers(Done("web"))"#
     );
 
     let ahead = file(&[
