@@ -128,8 +128,8 @@ fn saved(rng: &mut StdRng, text: &str) -> Vec<u8> {
 /// Data of the `ConfigMaps` by name, or the reason of a refusal.
 type Outcome = Result<BTreeMap<String, Value>, String>;
 
-/// Returns name and data of a `ConfigMap`, without what only a cluster has: the epoch, the resource's UID with
-/// the id from it, and the times from the operator's clock.
+/// Returns name and data of a `ConfigMap`, without what only a cluster has: the epoch, the agents' token, the
+/// resource's UID with the id from it, and the times from the operator's clock.
 fn comparable(map: &Value) -> (String, Value) {
     let mut data = map["data"].clone();
     if let Some(file) = data.get_mut("agent.json") {
@@ -140,13 +140,17 @@ fn comparable(map: &Value) -> (String, Value) {
             anonymous = anonymous.replace(value, "");
         }
         let lines = anonymous.lines();
-        *file = lines.filter(|line| !line.contains("\"epoch\"")).collect();
+        *file = lines
+            .filter(|line| !line.contains("\"epoch\"") && !line.contains("\"agentToken\""))
+            .collect();
     }
     if let Some(file) = data.get_mut("leader.json") {
-        let lines = file.as_str().unwrap().lines();
-        *file = lines
-            .filter(|line| !line.contains("\"configVersion\""))
-            .collect();
+        let mut json: Value = serde_json::from_str(file.as_str().unwrap()).unwrap();
+        let state = &mut json["floor"];
+        state["configVersion"] = Value::Null;
+        state["incidents"]["gatedSince"] = Value::Null;
+        state["incidents"]["suspendingResource"] = Value::Null;
+        *file = json;
     }
     (text(&map["metadata"]["name"]), data)
 }
