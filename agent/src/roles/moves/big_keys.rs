@@ -3,7 +3,8 @@
 use sha2::{Digest as _, Sha256};
 
 use super::Mover;
-use crate::roles::transfer::big_keys::{Kind, Reader};
+use super::queues::Fields;
+use crate::roles::transfer::big_keys::{COPY_TTL_MS, Kind, Reader};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 
 impl Mover {
@@ -23,6 +24,25 @@ impl Mover {
         }
         Ok(from.query::<u64>(&reader.size(key)).await?
             == to.query::<u64>(&reader.size(copy)).await?)
+    }
+
+    /// Does the same for the hash of a job with much data. One field has no pieces, and plain commands copy it several
+    /// times as fast as a script.
+    pub(super) async fn copy_big_job(
+        &mut self,
+        (from, key): (&OpenServer, &[u8]),
+        (to, copy): (&OpenServer, &[u8]),
+    ) -> Result<(), Error> {
+        let fields: Fields = from.query(&command("HGETALL", key)).await?;
+        let mut write = redis::pipe();
+        write.cmd("UNLINK").arg(copy);
+        // Another agent may have delivered the job meanwhile.
+        if !fields.is_empty() {
+            write.cmd("HSET").arg(copy).arg(fields);
+            write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
+        }
+        to.query_all::<()>(&write).await?;
+        self.renew_lease().await
     }
 
     /// Returns a digest of a key of any size that is the same on all servers, or `None` if there is no such key.

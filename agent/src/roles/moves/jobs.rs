@@ -39,6 +39,8 @@ struct Batch {
     jobs: Fields,
     /// Keys of these jobs that are too big for a script.
     pieces: Vec<Vec<u8>>,
+    /// Hashes of those jobs that have too much data for a script.
+    big_jobs: Vec<Vec<u8>>,
 }
 
 impl Route {
@@ -172,16 +174,20 @@ impl Mover {
                     take.arg((name, native.is_some(), native.unwrap_or_default()));
                 }
             }
-            let (jobs, pieces): (Fields, _);
-            (drained, skipped, is_last, jobs, pieces) = source.query(&take).await?;
+            let (jobs, pieces, big_jobs): (Fields, _, _);
+            (drained, skipped, is_last, jobs, pieces, big_jobs) = source.query(&take).await?;
             if let Some((field, _)) = jobs.first() {
                 // Each field begins with the address of the server for which its job was taken.
                 let address = field.split(|byte| *byte == b' ').next().unwrap_or_default();
                 let target = self
                     .server_at(&String::from_utf8_lossy(address), route)
                     .await?;
-                self.deliver(route, source, &target, Batch { jobs, pieces })
-                    .await?;
+                let batch = Batch {
+                    jobs,
+                    pieces,
+                    big_jobs,
+                };
+                self.deliver(route, source, &target, batch).await?;
                 found = true;
             }
         }
@@ -215,7 +221,11 @@ impl Mover {
         target: &OpenServer,
         batch: Batch,
     ) -> Result<(), Error> {
-        let Batch { jobs, pieces } = batch;
+        let Batch {
+            jobs,
+            mut pieces,
+            big_jobs,
+        } = batch;
         let capacity = Capacity::read(target).await?;
         if source.address() != target.address() && route.marker.is_some() {
             capacity.check(0)?;
@@ -223,13 +233,21 @@ impl Mover {
         // Two agents may deliver the same jobs, so each has its own copies.
         let suffix = format!(":{}", self.pod.process);
         let copy = |piece: &Vec<u8>| [piece, suffix.as_bytes()].concat();
-        let copies: Vec<_> = pieces.iter().map(copy).collect();
-        for (piece, copy) in pieces.iter().zip(&copies) {
-            if !self.copy_in_pieces((source, piece), (target, copy)).await? {
+        for piece in &pieces {
+            if !self
+                .copy_in_pieces((source, piece), (target, &copy(piece)))
+                .await?
+            {
                 let reason = "it has lost a part of a big job".to_owned();
                 return Err(Error::Refused(target.address(), reason));
             }
         }
+        for job in &big_jobs {
+            self.copy_big_job((source, job), (target, &copy(job)))
+                .await?;
+        }
+        pieces.extend(big_jobs);
+        let copies: Vec<_> = pieces.iter().map(copy).collect();
         let fields = self.put_jobs(route, target, jobs, &suffix).await?;
         let warning = capacity.await_replicas(target).await?;
         self.warn(warning);

@@ -88,7 +88,8 @@ end
 local function is_duplicate(job, fields, is_taken)
   local key, is_failed = job.prefix .. job.id, job.state == 'failed'
   local other = is_taken and redis.call('TYPE', key).ok == 'hash' and fields_of(nil, key)
-  if other and other.timestamp == fields.timestamp and other.name == fields.name and other.data == fields.data then
+  local is_alike = other and other.timestamp == fields.timestamp and other.name == fields.name
+  if is_alike and data_of(other, key) == data_of(fields, job.copy) then
     -- This server began as a copy of the other one.
     return true
   elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then
@@ -183,7 +184,8 @@ end
 
 local function add(job)
   local prefix, id, state, queue = job.prefix, job.id, job.state, queues[job.prefix]
-  local fields = fields_of(job.values[''], job.pieces[''] and job.pieces[''] .. staged)
+  job.copy = job.pieces[''] and job.pieces[''] .. staged
+  local fields = fields_of(job.values[''], job.copy)
   remove_unrun_tick(prefix, id)
   local is_taken = redis.call('EXISTS', prefix .. id) == 1
   if job.has_run or is_duplicate(job, fields, is_taken) then

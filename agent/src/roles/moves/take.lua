@@ -1,7 +1,8 @@
 -- Takes the oldest jobs of one state out of queues of BullMQ. Keeps them in a hash until another server has them. If
 -- earlier jobs are still there, returns those instead, so that jobs arrive in order.
 -- Returns how many queues are drained, how many of the oldest jobs stay in the next one, whether there are no further
--- jobs, the fields of the hash with their values, and the keys that the agent has to copy in pieces.
+-- jobs, the fields of the hash with their values, the keys that the agent has to copy in pieces, and the
+-- hashes of big jobs, which it copies whole.
 --   KEYS  the hash, the hash for jobs that agents of release 0.1.0-alpha.2 would misread, the mark of the other server
 --   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: state, numbers
 --         of queues and of jobs to skip, and for each queue its name, 1 if it can have native schedules, and the text
@@ -10,12 +11,14 @@ local moving, moving_more, mark = unpack(KEYS)
 local root, address, move, token, state, drained, skipped = unpack(ARGV, 1, 7)
 drained, skipped = tonumber(drained or 0), tonumber(skipped or 0)
 
-local taken, pieces = {}, {}
+local taken, pieces, big_jobs = {}, {}, {}
 local function hand_over(field, content, job)
   taken[#taken + 1] = field
   taken[#taken + 1] = content
-  for _, key in pairs(job.pieces or {}) do
-    table.insert(pieces, key)
+  for suffix, key in pairs(job.pieces or {}) do
+    local fields = suffix == '' and redis.pcall('HLEN', key)
+    local has_few_fields = type(fields) == 'number' and fields <= MAX_ELEMENTS
+    table.insert(has_few_fields and big_jobs or pieces, key)
   end
 end
 
@@ -29,7 +32,7 @@ for _, hash in ipairs({moving, moving_more}) do
   end
 end
 if owed or not state then
-  return {drained, skipped, owed and 0 or 1, taken, pieces}
+  return {drained, skipped, owed and 0 or 1, taken, pieces, big_jobs}
 elseif redis.call('GET', mark) == token then
   return redis.error_reply('NOQUEUE it is the same server as ' .. address)
 end
@@ -86,7 +89,7 @@ local function is_claimed_by_other(id, fields)
   if starts and starts ~= '0' or not starts and fields.processedOn then
     return false
   end
-  local timetable, data = decode(fields.opts)['repeat'], decode(fields.data).data
+  local timetable, data = decode(fields.opts)['repeat'], decode(data_of(fields, prefix .. id)).data
   if type(timetable) ~= 'table' or type(data) ~= 'table' then
     return false
   end
@@ -138,7 +141,7 @@ end
 -- Returns whether the ID has to leave its state.
 local function take_job(id, score)
   local key = prefix .. id
-  local values = {[''] = read(key)}
+  local values = {[''] = read(key, BUDGET)}
   if not values[''] then
     -- BullMQ 2 wakes workers with an ID that has no job.
     return true
@@ -150,10 +153,7 @@ local function take_job(id, score)
   end
   if redis.call('EXISTS', key .. PARTS[1], key .. PARTS[2], key .. PARTS[3], key .. PARTS[4], key .. PARTS[5]) > 0 then
     for _, suffix in ipairs(PARTS) do
-      -- Few elements can be big too, such as the results of children. Not all servers tell the size.
-      local bytes = redis.pcall('MEMORY', 'USAGE', key .. suffix)
-      local is_big = type(bytes) == 'number' and bytes > BUDGET
-      values[suffix] = is_big and {} or read(key .. suffix)
+      values[suffix] = read(key .. suffix, BUDGET)
     end
   end
   local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
@@ -163,6 +163,10 @@ local function take_job(id, score)
     job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid)
   end
   keep(job, key, values)
+  if not values[''][2] then
+    -- The new server may have to read its data, so a batch has only one such job.
+    spent = BUDGET
+  end
   if job.group then
     redis.call('UNLINK', owner, prefix .. 'dn:' .. fields.deid)
   end
@@ -206,8 +210,8 @@ for at = 8 + 3 * drained, #ARGV, 3 do
   prefix = root .. queue .. ':'
   source = prefix .. state
   if not take_from_queue() then
-    return {drained, skipped, 0, taken, pieces}
+    return {drained, skipped, 0, taken, pieces, big_jobs}
   end
   drained, skipped = drained + 1, 0
 end
-return {drained, skipped, 1, taken, pieces}
+return {drained, skipped, 1, taken, pieces, big_jobs}

@@ -11,7 +11,7 @@ use super::server::{Error, OpenServer, command, script};
 use super::streams::{Part, StreamReader, name_permissions};
 
 /// Time after which a server forgets the copy of an agent that has died, in milliseconds.
-const COPY_TTL_MS: u64 = 3_600_000;
+pub(crate) const COPY_TTL_MS: u64 = 3_600_000;
 
 /// Returns the times to live of the fields in ARGV, if any has one.
 const READ_TTLS: &str =

@@ -10,11 +10,12 @@ local INFO_FIELDS = {
   CONSUMERS = {'name'},
 }
 
+---@diagnostic disable: undefined-global
 ---@param reply any
 ---@return number
 local function size_of(reply)
   if type(reply) == 'string' then
-    local inner_lines = #reply <= limit and select(2, string.gsub(reply, '\n', '')) or 0
+    local inner_lines = #reply <= limit and count_lines(reply, limit / line_cost) or 0
     return #reply + (2 + inner_lines) * line_cost
   end
   local size = line_cost

@@ -36,7 +36,7 @@ impl<'a> Pieces<'a> {
         Self {
             server,
             key,
-            count: 4,
+            count: 1,
         }
     }
 
@@ -82,7 +82,12 @@ impl<'a> Pieces<'a> {
         arguments: impl ToRedisArgs,
     ) -> Result<(usize, Option<T>), Error> {
         let mut call = redis::cmd("EVAL");
-        call.arg(include_str!("piece.lua")).arg(1).arg(self.key);
+        call.arg(concat!(
+            include_str!("lines.lua"),
+            include_str!("piece.lua")
+        ))
+        .arg(1)
+        .arg(self.key);
         call.arg((max_bytes(), LINE_COST, command)).arg(arguments);
         match call.query_async(&mut self.server.connection.clone()).await {
             // In a script, Redis 7.0 does not name the command.

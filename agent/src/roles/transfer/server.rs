@@ -224,7 +224,7 @@ pub(crate) async fn read_owners(
 /// Returns the call of a script, to which the caller adds arguments. It can use the functions of `value.lua`.
 pub(crate) fn script<K: ToRedisArgs>(code: &str, keys: &[K]) -> Cmd {
     let mut call = redis::cmd("EVAL");
-    call.arg([include_str!("value.lua"), code].concat());
+    call.arg([include_str!("lines.lua"), include_str!("value.lua"), code].concat());
     call.arg(keys.len()).arg(keys);
     call
 }

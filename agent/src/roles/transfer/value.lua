@@ -10,15 +10,23 @@ local ADD = {list = 'RPUSH', set = 'SADD', hash = 'HSET', zset = 'ZADD'}
 -- Maximum cost of the values that one script handles. See `cost`.
 local BUDGET = 500000
 
+-- Maximum number of elements of a value that a script reads.
+local MAX_ELEMENTS = 256
+
 -- Returns the type and the content of a key, or nil if it does not exist. A key that is too big for a script has only
--- its type: the agent copies it in pieces.
-local function read(key)
+-- its type: the agent copies it in pieces. Few elements can be big too, so `max_bytes` limits the memory of the key.
+local function read(key, max_bytes)
   local kind = redis.call('TYPE', key).ok
   local command = READ[kind]
   local size = command and redis.call(SIZE[kind], key)
   if kind == 'none' then
     return nil
-  elseif not size or size > (kind == 'string' and 262144 or 256) then
+  elseif not size or size > (kind == 'string' and 262144 or MAX_ELEMENTS) then
+    return {kind}
+  end
+  -- Not all servers tell the size.
+  local bytes = max_bytes and redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', '0')
+  if type(bytes) == 'number' and bytes > max_bytes then
     return {kind}
   end
   return {kind, redis.call(command[1], key, unpack(command, 2))}
@@ -77,7 +85,7 @@ local MAX_PACKED, MAX_LINES = 4000000, 100000
 -- Returns a value with its times to live, for another server. Returns an empty text if the agent must copy it in pieces.
 local function pack(key, value)
   local packed = cmsgpack.pack({value, redis.call('PTTL', key), value[1] == 'hash' and field_ttls(key, value[2], 2) or nil})
-  local is_big = #packed > MAX_PACKED or (#packed > MAX_LINES and select(2, string.gsub(packed, '\n', '')) > MAX_LINES)
+  local is_big = #packed > MAX_PACKED or (#packed > MAX_LINES and count_lines(packed, MAX_LINES + 1) > MAX_LINES)
   return is_big and '' or packed
 end
 
@@ -90,16 +98,21 @@ local function by_name(content)
   return fields
 end
 
--- Returns the fields of a job. `key` is read if the job's hash is too big for a script.
+-- Returns the fields of a job. `key` is read if the job's hash is too big for a script, but not its field `data`.
 local function fields_of(value, key)
   if value and value[2] then
     return by_name(value[2])
   end
   local fields = {}
-  for name in string.gmatch('timestamp name data opts priority parent parentKey deid rjk processedOn', '%S+') do
+  for name in string.gmatch('timestamp name opts priority parent parentKey deid rjk processedOn', '%S+') do
     fields[name] = redis.call('HGET', key, name) or nil
   end
   return fields
+end
+
+-- Returns the data of a job, which may have many megabytes.
+local function data_of(fields, key)
+  return fields.data or key and redis.call('HGET', key, 'data') or nil
 end
 
 -- Returns the start of the keys of a job's parent, and the parent's ID.

@@ -7,6 +7,9 @@ use cabloy_testkit::redis::Redis;
 
 use super::{World, client, jobs};
 
+/// ID, time, duration, arguments, and the client's address and name.
+type SlowCommand = (u64, u64, u64, Vec<Vec<u8>>, String, String);
+
 fn queue(tenant: u32) -> String {
     format!("bull_shop:queue:t{tenant}||shop.queue.mail")
 }
@@ -51,6 +54,51 @@ async fn a_move_takes_fewer_round_trips_than_the_app_has_tenants_and_keeps_each_
         let ids: Vec<u32> = world.new.run(&["LRANGE", &wait, "0", "-1"]);
         assert!(ids.into_iter().eq((1..=count_of(tenant)).rev()), "{wait}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
+    let world = World::new("vona", jobs());
+    fill(&world.old, 1, 5);
+    let data = "x".repeat(7_000_000);
+    let key = |id: u32| format!("{}:{id}", queue(1));
+    for id in [2, 3] {
+        let _: i64 = world.old.run(&["HSET", &key(id), "data", &data]);
+    }
+    // The new server began as a copy, and has one of them already.
+    let same = ["name", "mail", "timestamp", "1", "data", &data];
+    let _: i64 = world.new.run(&[&["HSET", &key(3)], &same[..]].concat());
+    let () = world
+        .new
+        .run(&["CONFIG", "SET", "slowlog-log-slower-than", "0"]);
+    let () = world
+        .new
+        .run(&["CONFIG", "SET", "slowlog-max-len", "100000"]);
+    world.edit(false);
+    world.done(&world.stage.agent("a").start()).await;
+
+    let ids: Vec<u32> = world
+        .new
+        .run(&["LRANGE", &format!("{}:wait", queue(1)), "0", "-1"]);
+    assert_eq!(ids, [5, 4, 2, 1]);
+    assert!(world.new.run::<String>(&["HGET", &key(2), "data"]) == data);
+    assert_eq!(world.new.run::<i64>(&["PTTL", &key(2)]), -1);
+    for server in [&world.old, &world.new] {
+        assert_eq!(server.run::<Vec<String>>(&["KEYS", "*:piece:*"]), [""; 0]);
+    }
+
+    // The log has each command, and says how much it has cut off an argument.
+    let log: Vec<SlowCommand> = world.new.run(&["SLOWLOG", "GET", "100000"]);
+    let is_big = |argument: &Vec<u8>| {
+        let text = String::from_utf8_lossy(argument);
+        text.contains("(699") && text.ends_with(" more bytes)")
+    };
+    let carriers: Vec<_> = log
+        .iter()
+        .filter(|(_, _, _, arguments, ..)| arguments.iter().any(is_big))
+        .map(|(_, _, _, arguments, ..)| String::from_utf8_lossy(&arguments[0]))
+        .collect();
+    assert_eq!(carriers, ["HSET", "HSET"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
