@@ -1,4 +1,5 @@
-//! All texts that exist in English and in Simplified Chinese. A text that one language lacks does not compile.
+//! The texts of the status and the dashboard, in English and in Simplified Chinese. Those of notifications are in
+//! `agent/src/report/notifications/text.rs`.
 //!
 //! The Chinese ones use the words that users of XXL-JOB know. [`fill`] replaces `{0}`, `{1}` and so on.
 
@@ -13,23 +14,30 @@ use cabloy_model::reports::agent_status::StartupState;
 use cabloy_model::reports::job_report::JobState;
 use cabloy_model::reports::queue_report::JobFailure;
 
+/// Declares a table of texts with its two languages. A text that one language lacks does not compile.
+#[macro_export]
 macro_rules! texts {
     (@type) => { &'static str };
     (@type $type:ty) => { $type };
-    ($($name:ident $(as $type:ty)?: $english:expr, $chinese:expr;)+) => {
+    (
+        $table:ident { $en:ident, $zh:ident }
+        $($name:ident $(as $type:ty)?: $english:expr, $chinese:expr;)+
+    ) => {
         /// Texts in one language.
         #[derive(Debug)]
-        pub struct Texts {
-            $(#[doc = stringify!($english)] pub $name: texts!(@type $($type)?),)+
+        pub struct $table {
+            $(#[doc = stringify!($english)] pub $name: $crate::texts!(@type $($type)?),)+
         }
         /// English texts.
-        pub static EN: Texts = Texts { $($name: $english,)+ };
+        pub static $en: $table = $table { $($name: $english,)+ };
         /// Texts in Simplified Chinese.
-        pub static ZH: Texts = Texts { $($name: $chinese,)+ };
+        pub static $zh: $table = $table { $($name: $chinese,)+ };
     };
 }
 
 texts! {
+    Texts { EN, ZH }
+
     // Language code for HTML.
     code: "en", "zh-CN";
     // Value of the query parameter and of the cookie.
@@ -440,26 +448,9 @@ texts! {
     write_edit: ". Write:", "\n请写入：";
     no_load: "", "请检查是否有 leader，以及它的 agent 是否为最新版本。";
 
-    // Messages to receivers.
-    warning: "Warning", "警告";
-    connected: "Connected", "已连接";
-    test: "Test", "测试";
-    gets_messages: " gets messages about failures from now on", " 从现在起接收故障通知";
-    is_resolved: " is over", " 已消除";
-    works_again: " works again", " 已恢复正常";
-    some_shards: "{0} of {1} shards", "{1} 个分片中的 {0} 个";
-    ticks_until: "ticks up to this one", "次调度（截至该时间）";
-    attempts_made: "attempts", "次尝试";
-    more_lines: "and {0} more", "还有 {0} 条";
-    to_rewind: "when the clock is right", "时钟校准后执行";
-    to_run: "run it now", "立即补执行";
-    to_repeat: "run it again", "重新执行";
+    // Purposes of commands, in the status and in notifications.
     to_repair: "repeat what failed", "重新执行失败的部分";
-    to_cancel: "if it hangs", "如果已卡住，请执行";
-    to_free: "if the pod has stopped", "确认该 Pod 已停止后执行";
-    likewise: "and the same for the others", "其余任务同理";
     to_read_log: "its log", "查看日志";
-    to_inspect: "see each shard", "查看各分片";
 
     // Cron expressions in words. `{}` stands for a value.
     // Whether the largest unit comes first.

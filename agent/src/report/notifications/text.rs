@@ -17,6 +17,28 @@ use jiff::Timestamp;
 
 use cabloy_engine::alerts::{AlertEntry, Kind, State};
 
+cabloy_diagnosis::texts! {
+    Phrases { EN_PHRASES, ZH_PHRASES }
+
+    warning: "Warning", "警告";
+    connected: "Connected", "已连接";
+    test: "Test", "测试";
+    gets_messages: " gets messages about failures from now on", " 从现在起接收故障通知";
+    is_resolved: " is over", " 已消除";
+    works_again: " works again", " 已恢复正常";
+    some_shards: "{0} of {1} shards", "{1} 个分片中的 {0} 个";
+    ticks_until: "ticks up to this one", "次调度（截至该时间）";
+    attempts_made: "attempts", "次尝试";
+    more_lines: "and {0} more", "还有 {0} 条";
+    to_rewind: "when the clock is right", "时钟校准后执行";
+    to_run: "run it now", "立即补执行";
+    to_repeat: "run it again", "重新执行";
+    to_cancel: "if it hangs", "如果已卡住，请执行";
+    to_free: "if the pod has stopped", "确认该 Pod 已停止后执行";
+    likewise: "and the same for the others", "其余任务同理";
+    to_inspect: "see each shard", "查看各分片";
+}
+
 /// Maximum size of a text in bytes. WeCom takes 2,048.
 const MAX_BYTES: usize = 2_000;
 
@@ -97,7 +119,7 @@ impl Style<'_> {
             let free_bytes = (MAX_BYTES - LAST_LINE_BYTES).saturating_sub(text.len());
             // The first line is cut instead, so that each message makes progress.
             if line.len() > free_bytes && index > 0 {
-                let more_lines = fill(self.texts().more_lines, &[&(lines.len() - index)]);
+                let more_lines = fill(self.phrases().more_lines, &[&(lines.len() - index)]);
                 _ = write!(text, "\n{more_lines}");
                 let overflow = lines.into_iter().skip(index).flat_map(|line| line.items);
                 return (text, overflow.collect());
@@ -153,6 +175,14 @@ impl Style<'_> {
         self.has_commands.then(|| Place::of_app(namespace, app))
     }
 
+    fn phrases(&self) -> &'static Phrases {
+        match self.language {
+            Language::En => &EN_PHRASES,
+            Language::Zh => &ZH_PHRASES,
+        }
+    }
+
+    /// Returns the words that the status and the dashboard have too.
     fn texts(&self) -> &'static Texts {
         match self.language {
             Language::En => &EN,
@@ -203,16 +233,16 @@ impl Style<'_> {
         let texts = self.texts();
         let headline = match state {
             State::Of(health) => texts.health(*health),
-            State::Warning => texts.warning,
-            State::Connected => texts.connected,
-            State::Test => texts.test,
+            State::Warning => self.phrases().warning,
+            State::Connected => self.phrases().connected,
+            State::Test => self.phrases().test,
         };
         // The app chooses the names of its queues and schedules.
         let names = one_line(names);
         let mut rows = vec![format!("{} {names}{rest}", headline.to_uppercase())];
         rows.extend(link.clone());
         if commands.len() > MAX_COMMANDS {
-            rows.extend([commands[0].clone(), texts.likewise.to_owned()]);
+            rows.extend([commands[0].clone(), self.phrases().likewise.to_owned()]);
         } else {
             rows.extend_from_slice(commands);
         }
@@ -232,7 +262,7 @@ impl Style<'_> {
                 names,
                 "{}{}",
                 texts.comma,
-                fill(texts.some_shards, &[&same, &all])
+                fill(self.phrases().some_shards, &[&same, &all])
             );
             // For the whole schedule, these commands would also hit the shards that work.
             item.command = schedule
@@ -288,14 +318,14 @@ impl Style<'_> {
         };
         let texts = self.texts();
         let purpose = match remedy {
-            Remedy::Rewind => texts.to_rewind,
-            Remedy::Status { .. } => texts.to_inspect,
-            Remedy::Cancel { .. } | Remedy::DeletePod { .. } => texts.to_cancel,
-            Remedy::ForceDeletePod { .. } => texts.to_free,
+            Remedy::Rewind => self.phrases().to_rewind,
+            Remedy::Status { .. } => self.phrases().to_inspect,
+            Remedy::Cancel { .. } | Remedy::DeletePod { .. } => self.phrases().to_cancel,
+            Remedy::ForceDeletePod { .. } => self.phrases().to_free,
             Remedy::Tenants => return item.message.commands(place),
-            _ if item.ticks.is_some() => texts.to_run,
+            _ if item.ticks.is_some() => self.phrases().to_run,
             Remedy::RunFailed { .. } => texts.to_repair,
-            _ => texts.to_repeat,
+            _ => self.phrases().to_repeat,
         };
         let command = remedy.command(place);
         Vec::from_iter(command.map(|command| format!("{purpose}{}{command}", texts.colon)))
@@ -320,9 +350,9 @@ impl Style<'_> {
         } = item;
         let texts @ Texts { colon, comma, .. } = self.texts();
         let mut line = String::from(match (state, kind) {
-            (State::Connected | State::Test, _) => texts.gets_messages,
-            (State::Of(Health::Ok), Kind::Problem) => texts.is_resolved,
-            (State::Of(Health::Ok), _) => texts.works_again,
+            (State::Connected | State::Test, _) => self.phrases().gets_messages,
+            (State::Of(Health::Ok), Kind::Problem) => self.phrases().is_resolved,
+            (State::Of(Health::Ok), _) => self.phrases().works_again,
             _ => "",
         });
 
@@ -341,10 +371,10 @@ impl Style<'_> {
             _ = write!(line, " {} {zone}", time(*tick));
         }
         if let Some(ticks) = ticks.filter(|count| *count > 1) {
-            _ = write!(line, "{comma}{ticks} {}", texts.ticks_until);
+            _ = write!(line, "{comma}{ticks} {}", self.phrases().ticks_until);
         }
         if let Some(attempts) = attempts.filter(|count| *count > 1) {
-            _ = write!(line, "{comma}{attempts} {}", texts.attempts_made);
+            _ = write!(line, "{comma}{attempts} {}", self.phrases().attempts_made);
         }
 
         let max_length = if *kind == Kind::Problem {
@@ -381,7 +411,7 @@ impl Style<'_> {
             );
             let more = failed_ticks.unlisted + earlier.iter().map(|range| range.ticks).sum::<u64>();
             if more > 0 {
-                _ = write!(line, "{comma}{}", fill(texts.more_lines, &[&more]));
+                _ = write!(line, "{comma}{}", fill(self.phrases().more_lines, &[&more]));
             }
         }
         line
