@@ -187,6 +187,7 @@ mod tests {
                 "HPTTL",
                 "MAXLEN",
                 "MEMORY",
+                "SAMPLES",
                 "STRLEN",
                 "USAGE",
                 "WITHSCORES"

@@ -164,8 +164,13 @@ async fn a_job_beyond_the_limit_of_a_reply_stays_on_the_old_server() {
     refused(&agent, "raise agent.resources.limits.memory").await;
     let taken: u64 = world
         .old
-        .run(&["HLEN", "bull_shop:queue:cabloy-agent:moving"]);
+        .run(&["HLEN", "bull_shop:queue:cabloy-agent:moving:3"]);
     assert_eq!((waiting(&world.old) + taken, waiting(&world.new)), (100, 0));
+    let kept: Vec<String> = world.old.run(&["KEYS", "*:cabloy-agent:piece:*"]);
+    assert_eq!(
+        world.old.run::<u64>(&["HSTRLEN", &kept[0], "data"]),
+        20_000_000
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

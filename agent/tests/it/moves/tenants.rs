@@ -74,6 +74,7 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
     let () = world
         .new
         .run(&["CONFIG", "SET", "slowlog-max-len", "100000"]);
+    let () = world.new.run(&["SLOWLOG", "RESET"]);
     world.edit(false);
     world.done(&world.stage.agent("a").start()).await;
 
