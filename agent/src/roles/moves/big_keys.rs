@@ -28,11 +28,18 @@ impl Mover {
 
     /// Does the same for the hash of a job with much data. One field has no pieces, and plain commands copy it several
     /// times as fast as a script.
+    ///
+    /// The new server may have begun as a copy of the old one. So this also tells `put.lua` whether the job at
+    /// `job_key` there has the same data.
     pub(super) async fn copy_big_job(
         &mut self,
         (from, key): (&OpenServer, &[u8]),
         (to, copy): (&OpenServer, &[u8]),
+        job_key: &[u8],
     ) -> Result<(), Error> {
+        let other = data_digest(to, job_key).await?;
+        let is_same = other.is_some() && other == data_digest(from, key).await?;
+
         let fields: Fields = from.query(&command("HGETALL", key)).await?;
         let mut write = redis::pipe();
         write.cmd("UNLINK").arg(copy);
@@ -40,6 +47,8 @@ impl Mover {
         if !fields.is_empty() {
             write.cmd("HSET").arg(copy).arg(fields);
             write.cmd("PEXPIRE").arg(copy).arg(COPY_TTL_MS);
+            write.cmd("SET").arg(comparison_key(copy)).arg(is_same);
+            write.arg("PX").arg(COPY_TTL_MS);
         }
         to.query_all::<()>(&write).await?;
         self.renew_lease().await
@@ -71,6 +80,20 @@ impl Mover {
         }
         Ok(Some(format!("{sum:032x}")))
     }
+}
+
+/// Returns the key with the result of the comparison in [`Mover::copy_big_job`].
+pub(super) fn comparison_key(copy: &[u8]) -> Vec<u8> {
+    [copy, b":same"].concat()
+}
+
+/// Returns a digest of a job's data, so that the agent never holds the data of two jobs.
+async fn data_digest(server: &OpenServer, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+    if server.query::<String>(&command("TYPE", key)).await? != "hash" {
+        return Ok(None);
+    }
+    let data: Option<Vec<u8>> = server.query(command("HGET", key).arg("data")).await?;
+    Ok(Some(Sha256::digest(data.unwrap_or_default()).to_vec()))
 }
 
 /// Returns the digest of an element, or of a field with its value. Only strings, lists and streams have an order.

@@ -12,6 +12,7 @@ use cabloy_model::redis_client::RedisClient;
 use tokio::time::Instant;
 
 use super::audit::Subject;
+use super::big_keys::comparison_key;
 use super::ownership::OwnershipCheck;
 use super::queues::{Fields, Queue, Queues, STATES};
 use super::{Mover, POLL_INTERVAL, Round};
@@ -39,8 +40,8 @@ struct Batch {
     jobs: Fields,
     /// Keys of these jobs that are too big for a script.
     pieces: Vec<Vec<u8>>,
-    /// Hashes of those jobs that have too much data for a script.
-    big_jobs: Vec<Vec<u8>>,
+    /// Hashes of those jobs that have too much data for a script, each with the key that the job has in its queue.
+    big_jobs: Vec<(Vec<u8>, Vec<u8>)>,
 }
 
 impl Route {
@@ -242,12 +243,14 @@ impl Mover {
                 return Err(Error::Refused(target.address(), reason));
             }
         }
-        for job in &big_jobs {
-            self.copy_big_job((source, job), (target, &copy(job)))
+        let mut copies: Vec<_> = pieces.iter().map(copy).collect();
+        for (hash, job_key) in big_jobs {
+            let copy = copy(&hash);
+            self.copy_big_job((source, &hash), (target, &copy), &job_key)
                 .await?;
+            copies.extend([comparison_key(&copy), copy]);
+            pieces.push(hash);
         }
-        pieces.extend(big_jobs);
-        let copies: Vec<_> = pieces.iter().map(copy).collect();
         let fields = self.put_jobs(route, target, jobs, &suffix).await?;
         let warning = capacity.await_replicas(target).await?;
         self.warn(warning);

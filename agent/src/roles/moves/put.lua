@@ -84,12 +84,21 @@ local function is_parent(job)
   return false
 end
 
+-- Returns whether the job with the same ID on this server has the same data. For a big job, the agent has compared it.
+local function has_same_data(job, fields, other)
+  local compared = job.copy and redis.call('GET', job.copy .. ':same')
+  if compared then
+    return compared == '1'
+  end
+  return data_of(other, job.prefix .. job.id) == data_of(fields, job.copy)
+end
+
 -- Returns whether this server has the same job.
 local function is_duplicate(job, fields, is_taken)
   local key, is_failed = job.prefix .. job.id, job.state == 'failed'
   local other = is_taken and redis.call('TYPE', key).ok == 'hash' and fields_of(nil, key)
   local is_alike = other and other.timestamp == fields.timestamp and other.name == fields.name
-  if is_alike and data_of(other, key) == data_of(fields, job.copy) then
+  if is_alike and has_same_data(job, fields, other) then
     -- This server began as a copy of the other one.
     return true
   elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then

@@ -2,7 +2,7 @@
 -- earlier jobs are still there, returns those instead, so that jobs arrive in order.
 -- Returns how many queues are drained, how many of the oldest jobs stay in the next one, whether there are no further
 -- jobs, the fields of the hash with their values, the keys that the agent has to copy in pieces, and the
--- hashes of big jobs, which it copies whole.
+-- hashes of big jobs, which it copies whole, each with the job's own key.
 --   KEYS  the hash, the hash for jobs that agents of release 0.1.0-alpha.2 would misread, the mark of the other server
 --   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: state, numbers
 --         of queues and of jobs to skip, and for each queue its name, 1 if it can have native schedules, and the text
@@ -17,8 +17,11 @@ local function hand_over(field, content, job)
   taken[#taken + 1] = content
   for suffix, key in pairs(job.pieces or {}) do
     local fields = suffix == '' and redis.pcall('HLEN', key)
-    local has_few_fields = type(fields) == 'number' and fields <= MAX_ELEMENTS
-    table.insert(has_few_fields and big_jobs or pieces, key)
+    if type(fields) == 'number' and fields <= MAX_ELEMENTS then
+      table.insert(big_jobs, {key, job.prefix .. job.id})
+    else
+      table.insert(pieces, key)
+    end
   end
 end
 
@@ -164,7 +167,7 @@ local function take_job(id, score)
   end
   keep(job, key, values)
   if not values[''][2] then
-    -- The new server may have to read its data, so a batch has only one such job.
+    -- Its copy takes long, and the other jobs of the batch are in no queue meanwhile.
     spent = BUDGET
   end
   if job.group then

@@ -62,12 +62,14 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
     fill(&world.old, 1, 5);
     let data = "x".repeat(7_000_000);
     let key = |id: u32| format!("{}:{id}", queue(1));
-    for id in [2, 3] {
+    for id in [2, 3, 4] {
         let _: i64 = world.old.run(&["HSET", &key(id), "data", &data]);
     }
-    // The new server began as a copy, and has one of them already.
-    let same = ["name", "mail", "timestamp", "1", "data", &data];
-    let _: i64 = world.new.run(&[&["HSET", &key(3)], &same[..]].concat());
+    // The new server has job 3 already. Its job 4 differs in one byte, so the old one needs a new ID.
+    for (id, data) in [(3, data.clone()), (4, data.replacen('x', "y", 1))] {
+        let fields = ["name", "mail", "timestamp", "1", "data", &data];
+        let _: i64 = world.new.run(&[&["HSET", &key(id)], &fields[..]].concat());
+    }
     let () = world
         .new
         .run(&["CONFIG", "SET", "slowlog-log-slower-than", "0"]);
@@ -81,8 +83,10 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
     let ids: Vec<u32> = world
         .new
         .run(&["LRANGE", &format!("{}:wait", queue(1)), "0", "-1"]);
-    assert_eq!(ids, [5, 4, 2, 1]);
-    assert!(world.new.run::<String>(&["HGET", &key(2), "data"]) == data);
+    assert_eq!((ids.len(), &ids[2..]), (4, &[2, 1][..]));
+    for id in [2, ids[1]] {
+        assert!(world.new.run::<String>(&["HGET", &key(id), "data"]) == data);
+    }
     assert_eq!(world.new.run::<i64>(&["PTTL", &key(2)]), -1);
     for server in [&world.old, &world.new] {
         assert_eq!(server.run::<Vec<String>>(&["KEYS", "*:piece:*"]), [""; 0]);
@@ -99,7 +103,14 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
         .filter(|(_, _, _, arguments, ..)| arguments.iter().any(is_big))
         .map(|(_, _, _, arguments, ..)| String::from_utf8_lossy(&arguments[0]))
         .collect();
-    assert_eq!(carriers, ["HSET", "HSET"]);
+    assert_eq!(carriers, ["HSET"; 3]);
+    // The log has the commands of scripts too. Only the agent has read data, that of jobs 3 and 4.
+    let reads_data = |arguments: &[Vec<u8>]| arguments[0] == b"HGET" && arguments[2] == b"data";
+    let readers: Vec<_> = log
+        .iter()
+        .filter(|command| reads_data(&command.3))
+        .collect();
+    assert_eq!(readers.len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
