@@ -79,6 +79,7 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
     let () = world.new.run(&["SLOWLOG", "RESET"]);
     world.edit(false);
     world.done(&world.stage.agent("a").start()).await;
+    let log: Vec<SlowCommand> = world.new.run(&["SLOWLOG", "GET", "100000"]);
 
     let ids: Vec<u32> = world
         .new
@@ -93,7 +94,6 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
     }
 
     // The log has each command, and says how much it has cut off an argument.
-    let log: Vec<SlowCommand> = world.new.run(&["SLOWLOG", "GET", "100000"]);
     let is_big = |argument: &Vec<u8>| {
         let text = String::from_utf8_lossy(argument);
         text.contains("(699") && text.ends_with(" more bytes)")
