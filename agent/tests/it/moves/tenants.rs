@@ -86,7 +86,8 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
         .run(&["LRANGE", &format!("{}:wait", queue(1)), "0", "-1"]);
     assert_eq!((ids.len(), &ids[2..]), (4, &[2, 1][..]));
     for id in [2, ids[1]] {
-        assert!(world.new.run::<String>(&["HGET", &key(id), "data"]) == data);
+        let moved: String = world.new.run(&["HGET", &key(id), "data"]);
+        assert!(moved == data, "job {id} has other data");
     }
     assert_eq!(world.new.run::<i64>(&["PTTL", &key(2)]), -1);
     for server in [&world.old, &world.new] {
