@@ -26,8 +26,8 @@ impl Mover {
             == to.query::<u64>(&reader.size(copy)).await?)
     }
 
-    /// Does the same for the hash of a job with much data. One field has no pieces, and plain commands copy it several
-    /// times as fast as a script.
+    /// Copies the hash of a job with much data to `copy`. Its data is one field, so pieces cannot split it. Plain
+    /// commands block Redis for a much shorter time than a script.
     ///
     /// The new server may have begun as a copy of the old one. So this also tells `put.lua` whether the job at
     /// `job_key` there has the same data.

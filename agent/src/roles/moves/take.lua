@@ -167,7 +167,7 @@ local function take_job(id, score)
   end
   keep(job, key, values)
   if not values[''][2] then
-    -- Its copy takes long, and the other jobs of the batch are in no queue meanwhile.
+    -- End the batch at a big job. While the agent copies it, no worker can take the other jobs of the batch.
     spent = BUDGET
   end
   if job.group then

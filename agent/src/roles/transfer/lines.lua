@@ -1,4 +1,4 @@
---- Returns the number of line breaks in a text, up to `most`. `string.gsub` would take 20 ms for each megabyte.
+--- Returns the number of line breaks in a text, up to `most`. `string.gsub` would match a pattern at each byte.
 ---@param text string
 ---@param most number
 ---@return integer

@@ -112,7 +112,10 @@ end
 
 -- Returns the data of a job, which may have many megabytes.
 local function data_of(fields, key)
-  return fields.data or key and redis.call('HGET', key, 'data') or nil
+  if fields.data or not key then
+    return fields.data
+  end
+  return redis.call('HGET', key, 'data') or nil
 end
 
 -- Returns the start of the keys of a job's parent, and the parent's ID.

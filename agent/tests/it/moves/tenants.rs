@@ -94,7 +94,7 @@ async fn a_job_with_much_data_keeps_its_place_and_passes_through_no_script() {
         assert_eq!(server.run::<Vec<String>>(&["KEYS", "*:piece:*"]), [""; 0]);
     }
 
-    // The log has each command, and says how much it has cut off an argument.
+    // The log keeps 128 bytes of an argument, and ends the data with `... (6999872 more bytes)`.
     let is_big = |argument: &Vec<u8>| {
         let text = String::from_utf8_lossy(argument);
         text.contains("(699") && text.ends_with(" more bytes)")
