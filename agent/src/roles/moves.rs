@@ -15,6 +15,7 @@
 
 mod audit;
 mod big_keys;
+mod digests;
 mod jobs;
 mod keys;
 mod lease;

@@ -1,11 +1,11 @@
-//! Copies and compares keys that are too big for one command. That takes long, so the mover renews its lease meanwhile.
+//! Copies keys that are too big for one command. That takes long, so the mover renews its lease meanwhile.
 
 use sha2::{Digest as _, Sha256};
 
 use super::Mover;
 use super::queues::Fields;
-use crate::roles::transfer::big_keys::{COPY_TTL_MS, Kind, Reader};
-use crate::roles::transfer::server::{Error, OpenServer, command, script};
+use crate::roles::transfer::big_keys::{COPY_TTL_MS, Reader};
+use crate::roles::transfer::server::{Error, OpenServer, command};
 
 impl Mover {
     /// Copies a key to `copy` on the server `to`, where it expires unless the caller renames it. Returns whether the
@@ -37,8 +37,11 @@ impl Mover {
         (to, copy): (&OpenServer, &[u8]),
         job_key: &[u8],
     ) -> Result<(), Error> {
-        let other = data_digest(to, job_key).await?;
-        let is_same = other.is_some() && other == data_digest(from, key).await?;
+        // The size comes first, because the other job may be too large for the agent.
+        let size = data_size(to, job_key).await?;
+        let is_same = size.is_some()
+            && size == data_size(from, key).await?
+            && data_digest(to, job_key).await? == data_digest(from, key).await?;
 
         let fields: Fields = from.query(&command("HGETALL", key)).await?;
         let mut write = redis::pipe();
@@ -53,33 +56,6 @@ impl Mover {
         to.query_all::<()>(&write).await?;
         self.renew_lease().await
     }
-
-    /// Returns a digest of a key of any size that is the same on all servers, or `None` if there is no such key.
-    pub(super) async fn digest(
-        &mut self,
-        server: &OpenServer,
-        key: &[u8],
-    ) -> Result<Option<String>, Error> {
-        let code = "local value = read(KEYS[1]) return value and value[2] and digest(value)";
-        if let Some(digest) = server.query(&script(code, &[key])).await? {
-            return Ok(Some(digest));
-        }
-        let Some(mut reader) = Reader::open(server, key).await? else {
-            return Ok(None);
-        };
-        // A sum does not depend on the order in which a server scans a set or a hash.
-        let mut sum = 0_u128;
-        let mut position = 0_u64;
-        while let Some(piece) = reader.next().await? {
-            self.renew_lease().await?;
-            let has_pairs = matches!(reader.kind, Kind::Hash | Kind::SortedSet);
-            for entry in piece.chunks(if has_pairs { 2 } else { 1 }) {
-                sum = sum.wrapping_add(entry_digest(reader.kind, position, entry));
-                position += 1;
-            }
-        }
-        Ok(Some(format!("{sum:032x}")))
-    }
 }
 
 /// Returns the key with the result of the comparison in [`Mover::copy_big_job`].
@@ -87,31 +63,16 @@ pub(super) fn comparison_key(copy: &[u8]) -> Vec<u8> {
     [copy, b":same"].concat()
 }
 
-/// Returns a digest of a job's data, so that the agent never holds the data of two jobs.
-async fn data_digest(server: &OpenServer, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+/// Returns `None` if the key is no job.
+async fn data_size(server: &OpenServer, key: &[u8]) -> Result<Option<u64>, Error> {
     if server.query::<String>(&command("TYPE", key)).await? != "hash" {
         return Ok(None);
     }
-    let data: Option<Vec<u8>> = server.query(command("HGET", key).arg("data")).await?;
-    Ok(Some(Sha256::digest(data.unwrap_or_default()).to_vec()))
+    server.query(command("HSTRLEN", key).arg("data")).await
 }
 
-/// Returns the digest of an element, or of a field with its value. Only strings, lists and streams have an order.
-fn entry_digest(kind: Kind, position: u64, entry: &[Vec<u8>]) -> u128 {
-    let mut hash = Sha256::new_with_prefix([kind as u8]);
-    match (kind, entry) {
-        (Kind::String | Kind::List | Kind::Stream, _) => hash.update(position.to_le_bytes()),
-        (Kind::SortedSet, [_, score]) => {
-            // Servers differ in the digits of scores.
-            let score: f64 = String::from_utf8_lossy(score).parse().unwrap_or(f64::NAN);
-            hash.update(score.to_le_bytes());
-        }
-        (_, [_, value]) => hash.update(Sha256::digest(value)),
-        _ => {}
-    }
-    hash.update(entry.first().map_or(&[][..], Vec::as_slice));
-    hash.finalize()
-        .into_iter()
-        .take(16)
-        .fold(0, |number, byte| number << 8 | u128::from(byte))
+/// Returns a digest of a job's data, so that the agent never holds the data of two jobs.
+async fn data_digest(server: &OpenServer, key: &[u8]) -> Result<Vec<u8>, Error> {
+    let data: Option<Vec<u8>> = server.query(command("HGET", key).arg("data")).await?;
+    Ok(Sha256::digest(data.unwrap_or_default()).to_vec())
 }

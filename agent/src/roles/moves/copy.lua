@@ -24,11 +24,16 @@ end
 
 -- A full server refuses this before any key is touched.
 redis.call('HINCRBY', KEYS[2], 'moved', 0)
+-- The keys here may be much bigger than their originals.
+local spent = 0
 for i = 2, #ARGV, 2 do
-  local key, here = ARGV[i], read(ARGV[i])
-  if ARGV[i + 1] == '' or (here and not here[2]) then
+  local key = ARGV[i]
+  local is_left_out = ARGV[i + 1] == '' or spent >= BUDGET
+  local here = not is_left_out and read(key) or nil
+  if is_left_out or (here and not here[2]) then
     table.insert(big, key)
   else
+    spent = spent + (here and cost(here) or 0)
     local value, ttl, ttls = unpack(cmsgpack.unpack(ARGV[i + 1]))
     copy(key, value, ttl, here, ttls)
   end

@@ -31,7 +31,7 @@ while count < #KEYS - 1 and spent < BUDGET do
   local key = KEYS[count + 1]
   local value, ttl = read(key), redis.call('PTTL', key)
   if value and (ARGV[1] or value[2]) then
-    spent = spent + cost(value) + (type(value[2]) == 'string' and #value[2] or 0)
+    spent = spent + cost(value)
     local expiry = string.format('%.0f', ttl > 0 and clock() + ttl or 0)
     redis.call('HSET', KEYS[1], key, (ARGV[1] or digest(value)) .. ' ' .. expiry)
   elseif value then

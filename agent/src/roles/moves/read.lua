@@ -4,7 +4,7 @@ local copies, spent = {}, 0
 for i, key in ipairs(KEYS) do
   local value = read(key)
   copies[i] = value and (value[2] and pack(key, value) or '') or false
-  spent = spent + (value and cost(value) + #copies[i] or 0)
+  spent = spent + (value and cost(value) or 0)
   if spent >= BUDGET then
     break
   end

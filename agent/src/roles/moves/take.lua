@@ -128,7 +128,6 @@ local function keep(job, key, values)
     end
   end
   hand_over(field, content, job)
-  spent = spent + #content
 end
 
 -- Returns whether the member has to leave the set.
@@ -144,7 +143,7 @@ end
 -- Returns whether the ID has to leave its state.
 local function take_job(id, score)
   local key = prefix .. id
-  local values = {[''] = read(key, BUDGET)}
+  local values = {[''] = read(key)}
   if not values[''] then
     -- BullMQ 2 wakes workers with an ID that has no job.
     return true
@@ -156,14 +155,15 @@ local function take_job(id, score)
   end
   if redis.call('EXISTS', key .. PARTS[1], key .. PARTS[2], key .. PARTS[3], key .. PARTS[4], key .. PARTS[5]) > 0 then
     for _, suffix in ipairs(PARTS) do
-      values[suffix] = read(key .. suffix, BUDGET)
+      values[suffix] = read(key .. suffix)
     end
   end
   local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
   job.has_run = state ~= 'failed' and is_claimed_by_other(id, fields) or nil
   local owner = fields.deid and prefix .. 'de:' .. fields.deid
   if owner and redis.call('GET', owner) == id then
-    job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid)
+    -- The record has no place for pieces of the next job.
+    job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid, math.huge)
   end
   keep(job, key, values)
   if not values[''][2] then

@@ -41,10 +41,22 @@ struct Commands {
     count: &'static str,
 }
 
+/// Start of the next elements.
+#[derive(Clone)]
+enum Position {
+    Cursor(u64),
+    /// A scan returns at least a whole bucket of the hash table. If that is too large, its entries are read one by one,
+    /// in the order of their digests.
+    InBucket {
+        cursor: u64,
+        after: String,
+    },
+}
+
 /// What is left to read.
 enum Source {
-    /// The cursor is `None` after the last piece.
-    Elements(Commands, Option<u64>),
+    /// The position is `None` after the last piece.
+    Elements(Commands, Option<Position>),
     Stream(StreamReader),
     Dump(Option<Vec<u8>>),
 }
@@ -68,7 +80,7 @@ impl<'a> Reader<'a> {
                 add_piece,
                 count,
             };
-            Some((kind, Source::Elements(commands, Some(0))))
+            Some((kind, Source::Elements(commands, Some(Position::Cursor(0)))))
         };
         let opened = match &*server.query::<String>(&command("TYPE", key)).await? {
             "none" => None,
@@ -93,9 +105,16 @@ impl<'a> Reader<'a> {
         let pieces = &mut self.pieces;
         match &mut self.source {
             Source::Elements(_, None) => Ok(None),
-            Source::Elements(commands, Some(cursor)) => {
+            Source::Elements(commands, Some(position)) => {
                 let commands = *commands;
-                let (piece, next) = read_elements(pieces, self.kind, commands, *cursor).await?;
+                let (piece, next) = match position {
+                    Position::Cursor(cursor) => {
+                        read_elements(pieces, self.kind, commands, *cursor).await?
+                    }
+                    Position::InBucket { cursor, after } => {
+                        read_entry(pieces, commands, *cursor, after).await?
+                    }
+                };
                 self.source = Source::Elements(commands, next);
                 Ok(Some(piece))
             }
@@ -204,28 +223,54 @@ async fn open_dump(pieces: &Pieces<'_>) -> Result<Option<(Kind, Source)>, Error>
     Ok(dump.map(|dump| (Kind::Dump, Source::Dump(Some(dump)))))
 }
 
-/// Returns the elements at the cursor, and the next cursor unless they are the last ones.
+/// Elements, and the next position unless they are the last ones.
+type Piece = (Vec<Vec<u8>>, Option<Position>);
+
 async fn read_elements(
     pieces: &mut Pieces<'_>,
     kind: Kind,
-    Commands { read_piece, .. }: Commands,
+    commands: Commands,
     cursor: u64,
-) -> Result<(Vec<Vec<u8>>, Option<u64>), Error> {
+) -> Result<Piece, Error> {
+    let read_piece = commands.read_piece;
     let after = move |count: usize| cursor + count as u64;
     let range = move |count: usize| (cursor, after(count) - 1);
     if kind == Kind::String {
         let mut read = command(read_piece, pieces.key);
         let bytes: Vec<u8> = pieces.server.query(read.arg(range(PIECE_BYTES))).await?;
-        let next = (bytes.len() == PIECE_BYTES).then(|| after(PIECE_BYTES));
+        let next = (bytes.len() == PIECE_BYTES).then(|| Position::Cursor(after(PIECE_BYTES)));
         Ok((vec![bytes], next))
     } else if kind == Kind::List {
         let (piece, count): (Vec<Vec<u8>>, _) = pieces.read_next(read_piece, range).await?;
-        let next = (piece.len() == count).then(|| after(count));
+        let next = (piece.len() == count).then(|| Position::Cursor(after(count)));
         Ok((piece, next))
     } else {
         let scan = move |count: usize| (cursor, "COUNT", count);
-        let ((next, piece), _): ((u64, Vec<Vec<u8>>), _) =
-            pieces.read_next(read_piece, scan).await?;
-        Ok((piece, (next != 0).then_some(next)))
+        match pieces.read_next(read_piece, scan).await {
+            Ok(((next, piece), _)) => Ok((piece, after_scan(next))),
+            Err(Error::TooLarge(..)) => read_entry(pieces, commands, cursor, "").await,
+            Err(error) => Err(error),
+        }
     }
+}
+
+/// Reads the next entry of a bucket. The piece is empty if none is left.
+async fn read_entry(
+    pieces: &Pieces<'_>,
+    commands: Commands,
+    cursor: u64,
+    after: &str,
+) -> Result<Piece, Error> {
+    let arguments = (cursor, "COUNT", 1, "AFTER", after);
+    let (next, entry, digest): (u64, _, Option<String>) =
+        pieces.read(commands.read_piece, arguments).await?;
+    let position = match digest {
+        Some(after) => Some(Position::InBucket { cursor, after }),
+        None => after_scan(next),
+    };
+    Ok((entry, position))
+}
+
+fn after_scan(cursor: u64) -> Option<Position> {
+    (cursor != 0).then_some(Position::Cursor(cursor))
 }

@@ -1,6 +1,7 @@
 -- Runs a command that reads a part of KEYS[1]. Returns the memory that the agent needs for the reply, and the reply
 -- unless that is too much. Nobody knows the size of an element before the server has read it.
---   ARGV  the maximum size, the size that the agent adds for each line, the command, and its arguments after the key
+--   ARGV  the maximum size, the size that the agent adds for each line, the command, and its arguments after the key.
+--         A scan takes `AFTER <digest>` as its last ones. See `next_entry`.
 local key, limit, line_cost, command = KEYS[1], assert(tonumber(ARGV[1])), assert(tonumber(ARGV[2])), ARGV[3]
 
 -- Fields that a copy needs from each subcommand of XINFO. The others include whole entries.
@@ -45,8 +46,26 @@ local function select_fields(rows, names)
   return values
 end
 
+-- Returns the cursor of a scan, the one entry whose name has the next digest after `after`, and that digest. The
+-- order of the entries can change between two calls.
+---@param scanned table
+---@param after string
+---@return table
+local function next_entry(scanned, after)
+  local entries, step, entry, lowest = scanned[2], command == 'SSCAN' and 1 or 2, {}, nil
+  for i = 1, #entries, step do
+    local digest = redis.sha1hex(entries[i])
+    if digest > after and (not lowest or digest < lowest) then
+      entry, lowest = {unpack(entries, i, i + step - 1)}, digest
+    end
+  end
+  return {scanned[1], entry, lowest or false}
+end
+
 local reply
-if command == 'XINFO' then
+if string.find(command, 'SCAN$') and ARGV[7] == 'AFTER' then
+  reply = next_entry(redis.call(command, key, unpack(ARGV, 4, 6)), ARGV[8])
+elseif command == 'XINFO' then
   reply = redis.pcall('XINFO', ARGV[4], key, unpack(ARGV, 5))
 else
   reply = redis.pcall(command, key, unpack(ARGV, 4))

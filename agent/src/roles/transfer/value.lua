@@ -13,6 +13,12 @@ local BUDGET = 500000
 -- Maximum number of elements of a value that a script reads.
 local MAX_ELEMENTS = 256
 
+-- Returns whether a key needs more memory than `max_bytes`. Not all servers tell the size.
+local function is_larger(key, max_bytes, samples)
+  local bytes = redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', samples)
+  return type(bytes) == 'number' and bytes > max_bytes
+end
+
 -- Returns the type and the content of a key, or nil if it does not exist. A key that is too big for a script has only
 -- its type: the agent copies it in pieces. Few elements can be big too, so `max_bytes` limits the memory of the key.
 local function read(key, max_bytes)
@@ -23,18 +29,19 @@ local function read(key, max_bytes)
     return nil
   elseif not size or size > (kind == 'string' and 262144 or MAX_ELEMENTS) then
     return {kind}
-  end
-  -- Not all servers tell the size.
-  local bytes = max_bytes and redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', '0')
-  if type(bytes) == 'number' and bytes > max_bytes then
+  elseif kind ~= 'string' and is_larger(key, max_bytes or BUDGET, '0') then
     return {kind}
   end
   return {kind, redis.call(command[1], key, unpack(command, 2))}
 end
 
--- Returns the work for the elements of a value, in the unit of bytes.
+-- Returns the work for a value, in the unit of bytes.
 local function cost(value)
-  return type(value[2]) == 'table' and 100 * #value[2] or 100
+  local work = 0
+  for _, element in ipairs(type(value[2]) == 'table' and value[2] or {value[2] or ''}) do
+    work = work + 100 + #element
+  end
+  return work
 end
 
 local function write(key, value)
@@ -138,6 +145,7 @@ local function is_counted(id, options)
 end
 
 -- Returns a digest that is the same on all servers. They differ in the order of fields and in the digits of scores.
+-- `digests.rs` returns the same for a key whose few elements are too big for a script.
 local function digest(value)
   local kind, content = value[1], value[2]
   if kind == 'string' or kind == 'list' then

@@ -2,6 +2,8 @@
 
 mod streams;
 
+use std::collections::BTreeMap;
+
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::{Value, json};
@@ -92,6 +94,64 @@ async fn copies_of_each_type_and_size_follow_their_originals_to_another_version(
     assert_eq!(world.done(&agent).await.moved, 25);
     let fields: (bool, bool) = new.run(&["HMGET", "auth_shop:0:big", "own", "late"]);
     assert_eq!(fields, (true, false));
+}
+
+/// Adds twelve elements of 100 kB to a key of each type with elements. The scores have each form of `MessagePack`.
+const ADD_LARGE: &str =
+    "local scores = {0, 7, -7, 300, -70000, '1800000000000', '-1800000000000', 0.5, 0.1, 'inf',
+  '9223372036854775808', '1e30'}
+for i, score in ipairs(scores) do
+  local element = string.rep(string.char(200 + i), i == 1 and 200 or 100000)
+  redis.call('HSET', 'auth_shop:0', i, element)
+  redis.call('SADD', 'auth_shop:1', element)
+  redis.call('ZADD', 'auth_shop:2', score, element)
+  redis.call('RPUSH', 'auth_shop:3', element)
+end";
+
+/// Moves the keys of [`ADD_LARGE`] during a rollout, and returns the digests that the move has stored.
+async fn digests_of_large_elements(world: &World) -> BTreeMap<String, String> {
+    let () = world.old.run(&["EVAL", ADD_LARGE, "0"]);
+    world.edit(true);
+    let agent = world.stage.agent("a").start();
+    reported(&agent, |progress| progress.moved == 4).await;
+    assert_eq!(contents(&world.old), contents(&world.new));
+    let copied: Vec<String> = world.new.run(&["KEYS", "*:copied"]);
+    world.new.run(&["HGETALL", &copied[0]])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn few_large_elements_are_read_in_pieces_and_have_the_digest_of_a_script() {
+    let world = World::new("cabloy4", keys());
+    let in_pieces = digests_of_large_elements(&world).await;
+    let statistics: String = world.old.run(&["INFO", "commandstats"]);
+    for command in ["hscan", "sscan", "zscan"] {
+        assert!(statistics.contains(command), "{command}: {statistics}");
+    }
+
+    // A script reads the whole key on a server that does not tell its size.
+    let without_sizes = || Redis::builder().without(&["MEMORY"]);
+    let (old, new) = (without_sizes().start(), without_sizes().start());
+    let world = World::with("cabloy4", keys(), old, new);
+    assert_eq!(in_pieces, digests_of_large_elements(&world).await);
+    let statistics: String = world.old.run(&["INFO", "commandstats"]);
+    assert!(!statistics.contains("sscan"), "{statistics}");
+}
+
+/// A compact encoding has only one bucket. In a hash table, chance decides which elements share one.
+#[tokio::test(flavor = "multi_thread")]
+async fn elements_that_one_scan_returns_need_not_fit_into_the_agent_together() {
+    let old = Redis::builder()
+        .setting("hash-max-ziplist-value", "2000000")
+        .setting("zset-max-ziplist-value", "2000000");
+    let world = World::with("cabloy4", keys(), old.start(), Redis::start());
+    let fill = "for i = 1, 5 do
+        redis.call('HSET', 'auth_shop:0', i, string.rep(i, 1000000))
+        redis.call('ZADD', 'auth_shop:1', i, string.rep(i, 1000000)) end";
+    let () = world.old.run(&["EVAL", fill, "0"]);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    assert_eq!(world.done(&agent).await.moved, 2);
+    assert_eq!(contents(&world.old), contents(&world.new));
 }
 
 #[tokio::test(flavor = "multi_thread")]
