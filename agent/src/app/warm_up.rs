@@ -11,6 +11,7 @@ use std::net::Ipv4Addr;
 
 use cabloy_model::files::agent_config::target::WarmUpTarget;
 use cabloy_model::message;
+use cabloy_model::message::Message;
 use http::StatusCode;
 
 use crate::app::{AppClient, Worker, outcome_now};
@@ -118,14 +119,14 @@ async fn warm_up_tenant(
 
 fn with_tenant_name(tenant: &str, outcome: &Outcome) -> Outcome {
     let name = if tenant.is_empty() {
-        "the default tenant"
+        Message::from("the default tenant")
     } else {
-        tenant
+        Message::tenant(tenant)
     };
     outcome_now(
         outcome.kind,
         &outcome.reason,
-        message!["warm-up of {name}: ", &outcome.message],
+        message!["warm-up of ", name, ": ", &outcome.message],
     )
 }
 

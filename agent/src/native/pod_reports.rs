@@ -313,29 +313,28 @@ impl FailedStartup<'_> {
         } = self;
         let remedy = failure.remedy();
         let effect = if failure.optional {
-            format!("pod {pod} works without it, because it is in app.optionalStartups")
+            message!("pod {pod} works without it, because it is in app.optionalStartups")
         } else if failure.blocks {
             let remedy = failure.remedy_for_unready_pod();
-            format!("pod {pod} is not ready{remedy}")
+            message!("pod {pod} is not ready{remedy}")
         } else {
             let tenants = list_tenants(tenants);
-            format!("pod {pod} takes no jobs of tenant {tenants}{remedy}")
+            message!["pod {pod} takes no jobs of tenant ", tenants, remedy]
         };
         Problem {
             reason: ProblemKind::NativeStartupFailed,
-            message: message![failure.describe(), "; {effect}"],
+            message: message![failure.describe(), "; ", effect],
             path: Some(failure.startup.to_string()),
         }
     }
 }
 
 /// Returns the first tenants for a message, such as "default, acme".
-pub(super) fn list_tenants(tenants: &BTreeSet<String>) -> String {
-    list(
-        tenants
-            .iter()
-            .map(|tenant| if tenant.is_empty() { "default" } else { tenant }),
-    )
+pub(super) fn list_tenants(tenants: &BTreeSet<String>) -> Message {
+    let names = tenants
+        .iter()
+        .map(|tenant| if tenant.is_empty() { "default" } else { tenant });
+    Message::tenant(list(names))
 }
 
 fn list(all: impl IntoIterator<Item = impl AsRef<str>>) -> String {

@@ -11,6 +11,7 @@ use cabloy_engine::runs::{Outcome, OutcomeKind};
 use cabloy_model::enums::StartupRun;
 use cabloy_model::files::agent_config::AgentFile;
 use cabloy_model::files::agent_config::target::{Target, WarmUpTarget};
+use cabloy_model::message;
 use cabloy_model::message::Message;
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::reports::agent_problem::Problem;
@@ -128,12 +129,12 @@ fn problem_of(round: &Result<WarmWorkers, Outcome>) -> Option<Problem> {
                     }
                 })
                 .collect();
-            let message = format!(
-                "the app answers 423 for these tenants: {}. They are disabled, or not in its \
-                 configuration, so their jobs wait",
-                names.join(", ")
-            );
-            Some(problem(ProblemKind::InstanceLocked, message.into()))
+            let message = message![
+                "the app answers 423 for these tenants: ",
+                Message::tenant(names.join(", ")),
+                ". They are disabled, or not in its configuration, so their jobs wait"
+            ];
+            Some(problem(ProblemKind::InstanceLocked, message))
         }
     }
 }

@@ -8,7 +8,7 @@ use cabloy_model::reports::job_report::Jobs;
 use cabloy_model::reports::queue_report::{FailedJobs, QueueCounts, QueueReport};
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::wait;
+use cabloy_testkit::{http, wait};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
@@ -101,6 +101,34 @@ async fn no_tenant_is_left_out_of_thousands_of_queues() {
 
     retry_all(&stage);
     assert_eq!(retried(&agent).await, 1_400);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_client_with_the_token_learns_the_names_of_tenants() {
+    const TOKEN: &str = "0123456789abcdef0123456789abcdef";
+    let server = Redis::start();
+    let stalling = "redis.call('LPUSH', root .. 'active', 3)
+        redis.call('HSET', root .. 3, 'timestamp', 1, 'processedOn', 1, 'stc', 3)";
+    fill(&server, MAIL, 1, &format!("{TWO_FAILED} {stalling}"));
+    let stage = watching("vona", &server);
+    stage.files.edit(|file| file["agentToken"] = json!(TOKEN));
+    let agent = leader(&stage).await;
+    let address = ([127, 0, 0, 1], agent.port()).into();
+    let header = format!("Cabloy-Token: {TOKEN}\r\n");
+    for path in [
+        "/status",
+        "/queues?tenants=true",
+        "/queues/failed?name=shop.mail",
+        "/queues/jobs?name=shop.mail",
+    ] {
+        wait::until(path, SOON, async || {
+            let answer = http::get_with_headers(address, path, &header).await;
+            answer.unwrap().1.contains("t1")
+        })
+        .await;
+        let (_, answer) = http::get_with_headers(address, path, "").await.unwrap();
+        assert!(!answer.contains("t1"), "{path}: {answer}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

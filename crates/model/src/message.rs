@@ -59,6 +59,7 @@ struct Span {
 #[serde(rename_all = "camelCase")]
 enum Kind {
     Quote,
+    Tenant,
     Time,
     /// The suggestions, written for readers of the plain text. Our own views write them again for their place.
     Commands,
@@ -70,6 +71,8 @@ enum Part<'a> {
     Words(&'a str),
     /// Text that the app has written. It may have the data of a customer.
     Quote(&'a str),
+    /// Names of tenants. A chat needs them, but together they are the list of a team's customers.
+    Tenant(&'a str),
     Time(Timestamp),
 }
 
@@ -100,6 +103,11 @@ impl Message {
     /// Creates a message that is wholly text of the app.
     pub fn quote(text: impl Into<String>) -> Self {
         Self::of_kind(Kind::Quote, text.into())
+    }
+
+    /// Creates a message that is the name of a tenant, or a list of such names.
+    pub fn tenant(name: impl Into<String>) -> Self {
+        Self::of_kind(Kind::Tenant, name.into())
     }
 
     /// Creates a message that is a time without its fraction of a second.
@@ -178,7 +186,9 @@ impl Message {
         let mut sentence = String::new();
         for part in self.parts() {
             match part {
-                Part::Words(text) | Part::Quote(text) => sentence.push_str(text),
+                Part::Words(text) | Part::Quote(text) | Part::Tenant(text) => {
+                    sentence.push_str(text)
+                }
                 Part::Time(at) => sentence.push_str(&time(at)),
             }
         }
@@ -234,13 +244,22 @@ impl Message {
         let mut redacted = Self::default();
         for part in self.parts() {
             redacted = match part {
-                Part::Words(words) => redacted.then(words),
-                Part::Time(at) => redacted.then(at),
+                Part::Words(_) | Part::Tenant(_) | Part::Time(_) => redacted.then(part),
                 Part::Quote(_) if placeholder.is_empty() => redacted.without_colon(),
                 Part::Quote(_) => redacted.then(Self::quote(placeholder)),
             };
         }
         redacted.with_suggestions(self.suggestions().iter().map(Suggestion::redacted))
+    }
+
+    /// Returns the message with `placeholder` for the names of tenants.
+    #[must_use]
+    pub fn without_tenants(&self, placeholder: &str) -> Self {
+        let parts = self.parts().map(|part| match part {
+            Part::Tenant(_) => Part::Tenant(placeholder),
+            Part::Words(_) | Part::Quote(_) | Part::Time(_) => part,
+        });
+        Self::join(parts, "").with_suggestions(self.suggestions().to_vec())
     }
 
     /// Returns the message after `change` has rewritten our words and the app's text.
@@ -258,7 +277,9 @@ impl Message {
         let mut quotes = Vec::new();
         for part in self.parts() {
             match part {
-                Part::Words(words) => room = room.saturating_sub(words.chars().count()),
+                Part::Words(words) | Part::Tenant(words) => {
+                    room = room.saturating_sub(words.chars().count())
+                }
                 Part::Quote(quote) => quotes.push(quote.chars().count()),
                 Part::Time(_) => {}
             }
@@ -286,6 +307,10 @@ impl Message {
                     text[..text.floor_char_boundary(room)].into(),
                     text.len() <= room,
                 ),
+                Part::Tenant(text) => (
+                    Self::tenant(&text[..text.floor_char_boundary(room)]),
+                    text.len() <= room,
+                ),
                 Part::Quote(text) => (
                     Self::quote(&text[..text.floor_char_boundary(room)]),
                     text.len() <= room,
@@ -305,6 +330,7 @@ impl Message {
         let parts = self.parts().map(|part| match part {
             Part::Words(text) => Self::from(words(text)),
             Part::Quote(text) => Self::quote(quote(text)),
+            Part::Tenant(text) => Self::tenant(words(text)),
             Part::Time(at) => Self::from(at),
         });
         Self::join(parts, "").with_suggestions(self.suggestions().to_vec())
@@ -319,6 +345,7 @@ impl Message {
             let part = match (span.kind, text.parse()) {
                 (Kind::Time, Ok(time)) => Part::Time(time),
                 (Kind::Time | Kind::Quote, _) => Part::Quote(text),
+                (Kind::Tenant, _) => Part::Tenant(text),
                 (Kind::Commands, _) => break,
             };
             parts.extend([Part::Words(&sentence[position..span.start]), part]);
@@ -431,6 +458,7 @@ impl From<Part<'_>> for Message {
         match part {
             Part::Words(text) => text.into(),
             Part::Quote(text) => Self::quote(text),
+            Part::Tenant(name) => Self::tenant(name),
             Part::Time(at) => at.into(),
         }
     }

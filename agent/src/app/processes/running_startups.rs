@@ -3,6 +3,8 @@
 //! The frameworks migrate the database at boot, and answer no health check meanwhile. That can take minutes, in which
 //! nobody should restart the pod. So the status names the startup instead of the failed check.
 
+use cabloy_model::message;
+use cabloy_model::message::Message;
 use cabloy_model::{
     problem::ProblemKind,
     reports::{agent_problem::Problem, agent_status::AgentStatus},
@@ -45,30 +47,30 @@ pub(super) struct RunningStartup {
 }
 
 impl RunningStartup {
-    fn name(&self) -> String {
+    fn name(&self) -> Message {
         let tenant = match self.tenant.as_deref() {
-            None => String::new(),
-            Some("") => " of the default tenant".to_owned(),
-            Some(tenant) => format!(" of tenant {tenant}"),
+            None => Message::default(),
+            Some("") => " of the default tenant".into(),
+            Some(tenant) => message![" of tenant ", Message::tenant(one_line(tenant))],
         };
         let purpose = if is_migration(&self.startup) {
             " (migrations by fileVersion)"
         } else {
             ""
         };
-        one_line(&format!("startup {}{tenant}{purpose}", self.startup))
+        message!["startup ", one_line(&self.startup), tenant, purpose]
     }
 
     fn age(&self, now: Timestamp) -> SignedDuration {
         SignedDuration::from_secs(now.duration_since(self.since).as_secs().max(0))
     }
 
-    fn progress(&self, now: Timestamp) -> String {
-        let name = self.name();
+    fn progress(&self, now: Timestamp) -> Message {
+        let (name, age) = (self.name(), self.age(now));
         match self.phase {
-            Phase::Running => format!("the app has been running {name} for {:#}", self.age(now)),
+            Phase::Running => message!["the app has been running ", name, " for {age:#}"],
             // Without a duration, all waiting pods share one line of the resource's status.
-            Phase::AwaitingLock => format!("the app waits for the lock of {name}"),
+            Phase::AwaitingLock => message!["the app waits for the lock of ", name],
         }
     }
 }
@@ -105,7 +107,7 @@ impl Processes {
                 } else {
                     ProblemKind::NativeStartupRunning
                 },
-                message: startup.progress(now).into(),
+                message: startup.progress(now),
                 path: None,
             });
         }
@@ -126,7 +128,7 @@ impl Processes {
 
 fn replace_symptoms(status: &mut AgentStatus, startup: &RunningStartup, now: Timestamp) {
     if !status.app.healthy {
-        status.app.message = Some(startup.progress(now).into());
+        status.app.message = Some(startup.progress(now));
     }
     if startup.age(now) < UNHEALTHY_AFTER {
         remove_symptoms(status);
@@ -135,8 +137,10 @@ fn replace_symptoms(status: &mut AgentStatus, startup: &RunningStartup, now: Tim
     for problem in &mut status.problems {
         if problem.reason == ProblemKind::AppUnhealthy {
             // The operator copies this message into the agents' file, so it must not change each second.
-            let name = startup.name();
-            problem.message = format!("{name} has not finished within {UNHEALTHY_AFTER:#}").into();
+            problem.message = message![
+                startup.name(),
+                " has not finished within {UNHEALTHY_AFTER:#}"
+            ];
         }
     }
 }

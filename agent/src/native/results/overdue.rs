@@ -84,27 +84,31 @@ impl TenantQueue<'_> {
 
     fn cause_of_delay(&self, next_job: NextJob, blocking: Option<&NativeJob>) -> Message {
         let subject = match self.tenant {
-            "" => "it".to_owned(),
-            tenant => format!("for tenant {tenant}, it"),
+            "" => Message::from("it"),
+            tenant => message!["for tenant ", Message::tenant(tenant), ", it"],
         };
         if next_job == NextJob::Missing {
-            return message!("{subject} has no job in Redis, and no pod has added one again");
+            return message!(
+                subject,
+                " has no job in Redis, and no pod has added one again"
+            );
         }
         let Some(NativeJob {
             schedule, start, ..
         }) = blocking
         else {
-            return message!["{subject} waits for a worker"]
+            return message![subject, " waits for a worker"]
                 .suggesting("its queue", Remedy::Tenants);
         };
         match start {
             Some(start) => {
                 message![
-                    "{subject} waits behind {schedule}, which runs since ",
+                    subject,
+                    " waits behind {schedule}, which runs since ",
                     Message::second(*start)
                 ]
             }
-            None => message!["{subject} waits behind {schedule}"],
+            None => message![subject, " waits behind {schedule}"],
         }
     }
 }

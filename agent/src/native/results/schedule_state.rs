@@ -501,15 +501,12 @@ impl ScheduleRecord {
         let message = match (self.failing.len(), self.tenants) {
             (0, _) if run.awaited.is_empty() => return done,
             (0, all) => {
-                let message = format!(
-                    "{} of {all} tenants have no result ({})",
-                    run.awaited.len(),
-                    list_tenants(&run.awaited)
-                );
+                let (count, names) = (run.awaited.len(), list_tenants(&run.awaited));
+                let message = message!["{count} of {all} tenants have no result (", names, ")"];
                 return FinishedRun {
                     verdict: Verdict::Unknown,
                     reason: NO_RESULT.to_owned(),
-                    message: message.into(),
+                    message,
                     ..done
                 };
             }

@@ -31,6 +31,21 @@ fn a_view_converts_our_times_and_none_of_the_app() {
 }
 
 #[test]
+fn a_tenant_stays_in_a_chat_and_can_be_left_out_after_each_change() {
+    let message = message!["jobs of tenant ", Message::tenant("acme"), " wait"].quoting(ERROR);
+    assert_eq!(message.redacted(""), "jobs of tenant acme wait");
+    for changed in [
+        message.redacted(""),
+        message.filtered(100),
+        message.shortened(30),
+        read(json!(message)),
+    ] {
+        let hidden = changed.without_tenants("?");
+        assert!(hidden.starts_with("jobs of tenant ? wait"), "{hidden:?}");
+    }
+}
+
+#[test]
 fn redaction_removes_only_the_text_of_the_app() {
     let joined = message!["role queue: ", failure(), " (pod web)"];
     let redacted = joined.redacted("");

@@ -1,7 +1,7 @@
 //! Leaves the app's texts out of an agent's answers, for a client without the [token](crate::agent_token).
 //!
-//! These are its errors, stacks and answers, and the ids and names of its jobs and keys. Any of them may quote a
-//! customer. Counts, states, times, and the names of schedules, queues and tenants stay.
+//! These are its errors, stacks and answers, the ids and names of its jobs and keys, and the names of its tenants. Any of
+//! them may name a customer. Counts, states, times, and the names of schedules and queues stay.
 
 use super::activity::Activity;
 use super::agent_status::{AgentStatus, MasterStatus, ScheduleStatus};
@@ -9,6 +9,7 @@ use super::history::{History, Row};
 use super::job_report::Jobs;
 use super::queue_report::{FailedJobs, JobDetails, JobFailure, QueueCounts, QueueReport};
 use crate::agent_token::LEFT_OUT;
+use crate::framework_keys::is_named_tenant;
 use crate::message::Message;
 use crate::role_move::RoleMoveProgress;
 use crate::switchover::SwitchoverProgress;
@@ -22,7 +23,7 @@ pub trait Redact {
 
 impl Redact for Message {
     fn redact(&mut self) {
-        *self = self.redacted(LEFT_OUT);
+        *self = self.redacted(LEFT_OUT).without_tenants(LEFT_OUT);
     }
 }
 
@@ -50,6 +51,12 @@ impl<T: Redact> Redact for Vec<T> {
     }
 }
 
+/// Keeps the signs for the default tenant and for none.
+fn redact_tenants<'a>(tenants: impl IntoIterator<Item = &'a mut String>) {
+    let named = tenants.into_iter().filter(|name| is_named_tenant(name));
+    named.for_each(String::redact);
+}
+
 impl Redact for AgentStatus {
     fn redact(&mut self) {
         // Without `..`, so that the author of a new field decides whether it is private.
@@ -68,6 +75,7 @@ impl Redact for AgentStatus {
             moves,
             switchovers,
             connection_tests,
+            guard,
             version: _,
             cluster: _,
             pod: _,
@@ -83,7 +91,6 @@ impl Redact for AgentStatus {
             awaits: _,
             counted_queues: _,
             redis_servers: _,
-            guard: _,
         } = self;
 
         app.message.redact();
@@ -107,9 +114,18 @@ impl Redact for AgentStatus {
         queues_with_failures.redact();
         for job in stalling_jobs.values_mut() {
             job.id.redact();
+            redact_tenants(&mut job.tenant);
         }
-        // A receipt repeats its request, with the id or the error that has selected the jobs.
-        job_receipts.retain(|receipt| !receipt.request.jobs.is_search());
+        // A receipt repeats its request, with the id, the error or the tenant that has selected the jobs.
+        job_receipts.retain(|receipt| {
+            let jobs = &receipt.request.jobs;
+            !jobs.is_search() && jobs.tenant.is_none()
+        });
+        // Both begin with the tenant.
+        for restored in guard.iter_mut().flat_map(|guard| &mut guard.last) {
+            restored.queue.redact();
+            restored.key.redact();
+        }
         // A service may repeat the message that it refuses.
         for receiver in receivers {
             receiver.error.redact();
@@ -193,12 +209,15 @@ impl Redact for QueueReport {
 
 impl Redact for QueueCounts {
     fn redact(&mut self) {
+        redact_tenants(self.tenant.iter_mut().chain(&mut self.stuck));
         self.last_failure.redact();
         if let Some(job) = &mut self.stalling {
             job.id.redact();
+            redact_tenants(&mut job.tenant);
         }
         if let Some(job) = &mut self.long_job {
             job.id.redact();
+            redact_tenants(&mut job.tenant);
         }
     }
 }
@@ -229,6 +248,7 @@ impl Redact for FailedJobs {
         self.causes = None;
         for job in &mut self.jobs {
             job.id.redact();
+            redact_tenants(&mut job.tenant);
             job.failure.redact();
             job.details.redact();
         }
@@ -239,6 +259,7 @@ impl Redact for Jobs {
     fn redact(&mut self) {
         for job in &mut self.jobs {
             job.id.redact();
+            redact_tenants(&mut job.tenant);
             job.failure.redact();
             job.details.redact();
         }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use cabloy_diagnosis::texts::EN;
 use cabloy_model::enums::Framework;
 use cabloy_model::framework_keys::{VONA_DOUBLE_DELETE, is_named_tenant};
+use cabloy_model::message;
 use cabloy_model::message::Message;
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::remedy::Remedy;
@@ -153,9 +154,9 @@ pub(in crate::native::queues) fn stuck_warning(
         .collect();
     let tenants = tenants.join(", ");
     let whose = if tenants.is_empty() {
-        String::new()
+        Message::default()
     } else {
-        format!(" of tenant {tenants}")
+        message![" of tenant ", Message::tenant(&tenants)]
     };
     let fix = if !tenants.is_empty() && framework == Framework::Cabloy4 {
         "add the tenant to app.tenants, or start a worker"
@@ -164,8 +165,11 @@ pub(in crate::native::queues) fn stuck_warning(
     };
     Some(Problem {
         reason: ProblemKind::QueueStuck,
-        message: format!("jobs{whose} wait, and no worker has taken one for 5 minutes: {fix}")
-            .into(),
+        message: message![
+            "jobs",
+            whose,
+            " wait, and no worker has taken one for 5 minutes: {fix}"
+        ],
         path: Some(format!("queues.{}", queue.name)),
     })
 }
