@@ -435,7 +435,7 @@ async fn assert_plan_of_redis_edit(admin: &User<'_>, plan: &[&str]) {
         .await;
     let route = "move from redis-main:6379/0 to redis-other:6379/0";
     admin.expect(plan, 0, route).await;
-    let risk = "not exact, because a generic app connects to Redis by itself";
+    let risk = "no switchover, because a generic app connects to Redis by itself";
     admin.expect(plan, 0, risk).await;
     let assumption = "must read its Redis settings from the files in /etc/cabloy/boot";
     admin.expect(plan, 0, assumption).await;

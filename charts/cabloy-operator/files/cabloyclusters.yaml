@@ -225,7 +225,7 @@ spec:
                   framework:
                     description: |-
                       Framework of the app. `cabloy4`: CabloyJS 4. `vona`: CabloyJS 5. `generic`: any other app. It keeps
-                      its own Redis settings, or reads those of the operator from files.
+                      its own Redis settings, or reads the roles' ConfigMaps.
                     enum:
                     - cabloy4
                     - vona
@@ -1014,7 +1014,8 @@ spec:
                           description: |-
                             What happens to the data of a role when its server changes. `Copy`: agents copy the app's keys with their remaining
                             time to live. `None`: the data stays on the old server, also the jobs of role queue. Default: jobs move, caches
-                            of the database start empty, and other keys are copied.
+                            of the database start empty, and other keys are copied. In a generic app, a role without `keyPrefix` needs `Copy`
+                            for that, which then takes its whole database, except queues and the prefixes of other roles.
                           enum:
                           - Copy
                           - None

@@ -11,7 +11,7 @@ pub enum Framework {
     Cabloy4,
     /// CabloyJS 5 (Vona).
     Vona,
-    /// Any other app. It keeps its own Redis settings, or reads those of the operator from files.
+    /// Any other app. It keeps its own Redis settings, or reads the roles' ConfigMaps.
     #[default]
     Generic,
 }

@@ -55,7 +55,7 @@ pub struct App {
     )]
     pub name: Option<String>,
     /// Framework of the app. `cabloy4`: CabloyJS 4. `vona`: CabloyJS 5. `generic`: any other app. It keeps
-    /// its own Redis settings, or reads those of the operator from files.
+    /// its own Redis settings, or reads the roles' ConfigMaps.
     pub framework: Framework,
     #[doc = "Port on which the app listens in its pod. Default: the one that the manifest of its \
              container shows, or else 7002,\nand 7102 for vona."]

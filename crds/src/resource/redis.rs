@@ -424,16 +424,15 @@ pub struct Role {
             .message("must be printable ASCII, such as io_shop:")
     )]
     pub key_prefix: Option<String>,
-    /// What happens to the data of the role when you edit its server. Default: jobs move, caches of the
-    /// database start empty, and other keys are copied. In a generic app, a role without `keyPrefix` needs `Copy` for
-    /// that, which then takes its whole database, except queues and the prefixes of other roles.
+    /// What happens to the data of the role when you edit its server.
     #[serde(default, rename = "move", skip_serializing_if = "Option::is_none")]
     pub data_move: Option<DataMove>,
 }
 
 /// What happens to the data of a role when its server changes. `Copy`: agents copy the app's keys with their remaining
 /// time to live. `None`: the data stays on the old server, also the jobs of role queue. Default: jobs move, caches
-/// of the database start empty, and other keys are copied.
+/// of the database start empty, and other keys are copied. In a generic app, a role without `keyPrefix` needs `Copy`
+/// for that, which then takes its whole database, except queues and the prefixes of other roles.
 #[derive(JsonSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DataMove {
     /// Agents copy the keys of the role.

@@ -54,7 +54,7 @@ fn describe(
     }
     for (role, obstacle) in &moves.switchovers.inexact {
         let risk = risk_of_split(planned, role);
-        let text = format!("not exact, because {obstacle}: during the rollout, {risk}");
+        let text = format!("no switchover, because {obstacle}: during the rollout, {risk}");
         rows.push((role.clone(), text));
     }
     for open in &moves.open {

@@ -17,7 +17,7 @@ use cabloy_model::{
 use super::{Planner, Register, SwitchoverReports, registers};
 use crate::boot_connections::server_for_role;
 
-/// Reason why an edit is not exact.
+/// Reason why an edit gets no switchover.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Obstacle {
     /// The app has no preload.
