@@ -322,7 +322,7 @@ async fn answer_with_jobs<T: serde::Serialize + Redact>(
     };
     // The number of results would confirm a guess, letter by letter.
     if audience == Audience::Anybody && query.jobs.is_search() {
-        let refusal = "a search by the id or the error of a job needs the header Cabloy-Token";
+        let refusal = "a search by id, error or tenant needs the header Cabloy-Token";
         return (StatusCode::FORBIDDEN, refusal).into_response();
     }
     let _running = match start_unless_paused(overview, OptionalTask::Queues).await {

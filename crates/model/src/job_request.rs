@@ -32,10 +32,10 @@ pub struct JobSelector {
 }
 
 impl JobSelector {
-    /// Returns whether it selects jobs by their id or their error, which are texts of the app.
+    /// Returns whether it selects jobs by their id, their error or their tenant, which are texts of the app.
     #[must_use]
     pub fn is_search(&self) -> bool {
-        self.id.is_some() || self.pattern.is_some()
+        self.id.is_some() || self.pattern.is_some() || self.tenant.is_some()
     }
 
     /// Returns a subcommand of `cabloy` for these jobs.

@@ -16,7 +16,8 @@ use crate::roles::transfer::server::{Error, OpenServer, script};
 /// Returns the digest if a script has time for it, and the number of elements if they are few.
 const TRY_DIGEST: &str = "local value = read(KEYS[1])
 if value and value[2] then return {digest(value), false} end
-local size = value and value[1] ~= 'string' and SIZE[value[1]] and redis.call(SIZE[value[1]], KEYS[1])
+local count = value and value[1] ~= 'string' and SIZE[value[1]]
+local size = count and redis.call(count, KEYS[1])
 return {false, size and size <= MAX_ELEMENTS and size or false}";
 
 impl Mover {

@@ -172,6 +172,7 @@ async fn the_error_of_a_run_a_startup_a_job_or_a_command_stays_private() {
     for search in [
         "/queues/failed?name=mails&match=mei",
         "/queues/jobs?name=mails&id=1",
+        "/queues/jobs?name=mails&tenant=acme",
     ] {
         assert_eq!(ask(&agents[0], search, None).await.0, 403);
         assert_eq!(ask(&agents[0], search, Some(TOKEN)).await.0, 200);

@@ -117,10 +117,7 @@ impl Redact for AgentStatus {
             redact_tenants(&mut job.tenant);
         }
         // A receipt repeats its request, with the id, the error or the tenant that has selected the jobs.
-        job_receipts.retain(|receipt| {
-            let jobs = &receipt.request.jobs;
-            !jobs.is_search() && jobs.tenant.is_none()
-        });
+        job_receipts.retain(|receipt| !receipt.request.jobs.is_search());
         // Both begin with the tenant.
         for restored in guard.iter_mut().flat_map(|guard| &mut guard.last) {
             restored.queue.redact();
