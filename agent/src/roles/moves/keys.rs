@@ -80,6 +80,7 @@ impl Mover {
         if self.spec.rolling {
             return Ok(Round::Idle);
         }
+        self.require_followed_copy(to).await?;
         // The audit would accept an outdated copy of such a key.
         if let Some(key) = uncopied {
             return Err(Error::CheckFailed(format!(

@@ -160,6 +160,26 @@ impl Mover {
         }
     }
 
+    /// Fails while a generic app may still write its keys to the old server. A finished copy would miss those writes.
+    pub(super) async fn require_followed_copy(&self, to: &OpenServer) -> Result<(), Error> {
+        let file = &self.loaded()?.file;
+        let needs_proof = file.app.framework == Framework::Generic && file.installation.is_some();
+        let has_proof = self.spec.is_followed || self.spec.ownership == Ownership::Confirmed;
+        if !needs_proof
+            || has_proof
+            || !to
+                .query::<bool>(&command("EXISTS", self.key("copied")))
+                .await?
+        {
+            return Ok(());
+        }
+        let reason = format!(
+            "nothing shows that the app uses {}, so the copy continues",
+            to.address()
+        );
+        Err(Error::OwnershipUnclear(Doubt::NotFollowed, reason))
+    }
+
     /// Fails while the old server has workers. The error begins with `other`, a further reason to wait.
     async fn require_no_workers(
         &mut self,

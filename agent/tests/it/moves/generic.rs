@@ -97,6 +97,27 @@ fn database_copy() -> World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_copy_continues_until_a_manifest_or_a_confirmation_proves_that_the_app_has_moved() {
+    for (field, value) in [
+        ("isFollowed", json!(true)),
+        ("ownership", json!("Confirmed")),
+    ] {
+        let world = database_copy();
+        set(&world.old, "sess:ann", "1");
+        install(&world.stage, "own", &world.new);
+        world.edit(false);
+        let agent = world.stage.agent("a").start();
+        let progress = refused(&agent, "nothing shows that the app uses").await;
+        assert_eq!(progress.details.unwrap().doubt, Some(Doubt::NotFollowed));
+
+        set(&world.old, "sess:bob", "1");
+        edit_move(&world, field, &value);
+        world.done(&agent).await;
+        assert_eq!(keys(&world.new), ["sess:ann", "sess:bob"], "{field}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_data() {
     let world = database_copy();
     let mut app = App::start("vona", &world.old).await;
@@ -116,6 +137,7 @@ async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_da
     }
     install(&world.stage, "own", &world.new);
     world.edit(false);
+    edit_move(&world, "isFollowed", &json!(true));
     edit_move(&world, "otherPrefixes", &json!(["tag:", "cabloy:", ""]));
     let agent = world.stage.agent("a").start();
     world.done(&agent).await;

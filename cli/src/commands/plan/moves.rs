@@ -98,10 +98,10 @@ fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, 
     let from = &open.from.server;
     let to = &open.to.server;
     let roles = open.roles().join(", ");
-    let text = format!("exact: all pods switch from {from} to {to} at one instant");
+    let text = format!("all pods switch from {from} to {to} at one instant");
     let mut rows = vec![(roles.clone(), text)];
     if let Some(secret) = common_secret(open) {
-        let text = format!("exact only while both servers accept the password in Secret {secret}");
+        let text = format!("both servers must accept the password in Secret {secret} until then");
         rows.push((roles.clone(), text));
     }
     for client in &open.clients {
@@ -224,7 +224,7 @@ fn unfollowed_warning(planned: &ValidatedCluster, roles: &[String]) -> Option<St
         format!(
             "not each workload reads host, port and db from ConfigMap {}: deploy that before this \
              edit, unless the app reads the files in {BOOT_DIR}. Otherwise it keeps the old \
-             server, and a move of its jobs waits",
+             server, and a move of its jobs and keys waits",
             names.join(", ")
         )
     })
@@ -313,8 +313,8 @@ mod tests {
         assert_eq!(
             rows,
             [
-                "broadcast, cache, io, limiter, model: exact: all pods switch from a to b at one instant",
-                "broadcast, cache, io, limiter, model: exact only while both servers accept the password in Secret redis",
+                "broadcast, cache, io, limiter, model: all pods switch from a to b at one instant",
+                "broadcast, cache, io, limiter, model: both servers must accept the password in Secret redis until then",
                 "broadcast: broadcasts reach every pod",
                 "cache: sign-ins are copied: cache_shop:*",
                 "io: sockets of users stay behind, because of move: None",

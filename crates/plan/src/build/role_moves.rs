@@ -89,7 +89,7 @@ pub(super) fn plan(
     let boots = boots(observed);
     let is_generic = validated.app.framework == Framework::Generic;
 
-    let mut open = Vec::new();
+    let mut open: Vec<RoleMove> = Vec::new();
     let mut ended = Vec::new();
     let first_free_id = before
         .iter()
@@ -104,23 +104,31 @@ pub(super) fn plan(
     }
     for (role_data, to, used) in &all_data {
         for mut role_move in moves_to(to, role_data, used, observed, before, &mut next_id) {
-            if matches!(role_move.data, MovedData::Keys { .. }) {
-                keys.describe(&mut role_move);
-                // Roles that share a database need one copy of it.
-                let is_repeated = role_move.copies_database()
-                    && has_database_copy(&open, &role_move.from.server(), &to.server());
-                if role_move.prefixes().is_empty() || is_repeated {
-                    continue;
-                }
-            }
-            if matches!(role_move.data, MovedData::Jobs { .. }) {
-                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE, observed);
-            }
             if is_generic {
                 let role = canonical_role(&role_move.role, &role_move.data);
                 let to = named_client(validated, &role_move.role).unwrap_or_else(|| to.clone());
                 role_move.is_followed =
                     generic::is_followed(validated, observed, role, (&role_move.from, &to));
+            }
+            if matches!(role_move.data, MovedData::Keys { .. }) {
+                keys.describe(&mut role_move);
+                if role_move.prefixes().is_empty() {
+                    continue;
+                }
+                // Roles that share a database need one copy of it, which waits for each of them.
+                let (from, to) = (role_move.from.server(), to.server());
+                if role_move.copies_database()
+                    && let Some(copy) = open
+                        .iter_mut()
+                        .find(|open| is_database_copy(open, &from, &to))
+                {
+                    copy.is_followed &= role_move.is_followed;
+                    continue;
+                }
+                role_move.rolling |= is_generic && generic::has_outdated_pods(validated, observed);
+            }
+            if matches!(role_move.data, MovedData::Jobs { .. }) {
+                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE, observed);
             }
             if validated
                 .requests
@@ -177,9 +185,8 @@ fn named_client(validated: &ValidatedCluster, role: &str) -> Option<RedisClient>
     Some(validated.role(role)?.connections().next()?.client)
 }
 
-fn has_database_copy(moves: &[RoleMove], from: &str, to: &str) -> bool {
-    let mut copies = moves.iter().filter(|open| open.copies_database());
-    copies.any(|copy| copy.from.server() == from && copy.to.server() == to)
+fn is_database_copy(role_move: &RoleMove, from: &str, to: &str) -> bool {
+    role_move.copies_database() && role_move.from.server() == from && role_move.to.server() == to
 }
 
 fn is_same(one: &RoleMove, other: &RoleMove) -> bool {

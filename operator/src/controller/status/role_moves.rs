@@ -150,7 +150,11 @@ fn explain(
         message.suggesting(format!("{condition}, confirm the move"), remedy)
     };
     let follow_or_revert = if validated.app.framework == Framework::Generic {
-        let config_map = role_config_map(&validated.identity.name, QUEUE_ROLE);
+        let role = match role_move.data {
+            MovedData::Keys { .. } => &role_move.role,
+            MovedData::Jobs { .. } | MovedData::Messages { .. } => QUEUE_ROLE,
+        };
+        let config_map = role_config_map(&validated.identity.name, role);
         format!("let each workload read its server from ConfigMap {config_map}, or revert the edit")
     } else {
         "list each of its Deployments in workloads, or revert the edit".to_owned()

@@ -9,7 +9,7 @@ use cabloy_model::{
     role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
 };
 
-use super::{Boots, has_database_copy, progress, used_servers};
+use super::{Boots, is_database_copy, progress, used_servers};
 use crate::{observed::ObservedState, validate::ValidatedCluster};
 
 /// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
@@ -76,7 +76,7 @@ pub(super) fn former_servers(
         ends.retain(|from, end| {
             let mut own = open.iter().filter(is_for_role);
             let is_open = own.any(|open| open.from.server() == *from)
-                || (may_be_covered && has_database_copy(open, from, &to));
+                || (may_be_covered && open.iter().any(|open| is_database_copy(open, from, &to)));
             let has_findings = *end == MoveEnd::Abandoned
                 || !other_queues(observed, ended, name, (from, &to)).is_empty();
             *from != to && (!is_open || has_findings)

@@ -15,7 +15,7 @@ use cabloy_model::{
 
 use super::{Boots, boots, used_servers};
 use crate::{
-    build::{containers, role_config_map::leads_to},
+    build::{containers, role_config_map::leads_to, workload_revisions::is_newest},
     observed::ObservedState,
     validate::{ValidatedCluster, Workload},
 };
@@ -125,6 +125,24 @@ pub(super) fn is_followed(
         roles.push(DEFAULT_CONNECTION);
     }
     !followers(validated, observed, &roles, servers).contains(&false)
+}
+
+/// Returns whether pods run with an older manifest, which may have had the app's own Redis settings.
+pub(super) fn has_outdated_pods(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
+    let is_replacing = validated.workloads.iter().any(|workload| {
+        let live = observed.live(&workload.reference);
+        live.is_some_and(|live| !live.is_observed() || live.is_rolling(workload.reference.kind))
+    });
+    // The status of a workload does not count the pods that are ending.
+    let mut older = observed
+        .revisions
+        .iter()
+        .filter(|revision| !is_newest(observed, revision));
+    is_replacing
+        || older.any(|revision| {
+            let mut pods = observed.pods.iter();
+            pods.any(|pod| !pod.is_lost && pod.revision == revision.hash)
+        })
 }
 
 /// Returns the roles whose new server the manifests of a generic app do not read.

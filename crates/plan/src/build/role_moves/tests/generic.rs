@@ -210,6 +210,35 @@ fn a_manifest_proves_a_move_only_if_it_reads_all_that_changes() {
 }
 
 #[test]
+fn a_copy_waits_for_the_pods_from_before_the_manifest_that_follows() {
+    let with = |host| json!({ "host": host, "roles": { "default": { "move": "Copy" } } });
+    let mut world = app(&with("a"));
+    world.edit_field("/redis", with("b"));
+    world.start();
+    world.become_ready();
+    world.stop_oldest();
+    let copy = |world: &mut World| {
+        world.reconcile();
+        let mut open = world.planned.open.iter();
+        let copy = open.find(|open| open.copies_database()).unwrap();
+        (copy.is_followed, copy.rolling)
+    };
+    assert_eq!(copy(&mut world), (false, false));
+
+    world.read("default", &["host"]);
+    let revision = |number: u64| crate::observed::ObservedRevision {
+        hash: number.to_string(),
+        number,
+        ..Default::default()
+    };
+    world.observed.revisions = vec![revision(1), revision(2)];
+    world.observed.pods[0].revision = "1".to_owned();
+    assert_eq!(copy(&mut world), (true, true));
+    world.observed.pods[0].revision = "2".to_owned();
+    assert_eq!(copy(&mut world), (true, false));
+}
+
+#[test]
 fn a_helper_in_the_pod_proves_nothing() {
     let source = json!({ "name": "mall-redis-queue", "key": "host" });
     let env = json!([{ "name": "HOST", "valueFrom": { "configMapKeyRef": source } }]);
