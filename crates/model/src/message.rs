@@ -187,7 +187,7 @@ impl Message {
         for part in self.parts() {
             match part {
                 Part::Words(text) | Part::Quote(text) | Part::Tenant(text) => {
-                    sentence.push_str(text)
+                    sentence.push_str(text);
                 }
                 Part::Time(at) => sentence.push_str(&time(at)),
             }
@@ -278,7 +278,7 @@ impl Message {
         for part in self.parts() {
             match part {
                 Part::Words(words) | Part::Tenant(words) => {
-                    room = room.saturating_sub(words.chars().count())
+                    room = room.saturating_sub(words.chars().count());
                 }
                 Part::Quote(quote) => quotes.push(quote.chars().count()),
                 Part::Time(_) => {}
