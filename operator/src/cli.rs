@@ -7,7 +7,7 @@ use cabloy_model::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
 use cabloy_plan::Settings;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use k8s_openapi::api::core::v1::ResourceRequirements;
-use kube::{Api, Client};
+use kube::Api;
 use tokio::{
     signal::unix::{SignalKind, signal},
     sync::Semaphore,
@@ -18,6 +18,7 @@ use tracing::Instrument as _;
 use tracing_subscriber::EnvFilter;
 
 use crate::{
+    api_client::connect,
     controller::{self, OperatorContext},
     health_endpoints::{self, ServerState},
     helm_test::check,
@@ -185,13 +186,6 @@ impl Cli {
             }
         }
     }
-}
-
-async fn connect() -> anyhow::Result<Client> {
-    // `main` has installed the cryptography provider before this first TLS connection.
-    Client::try_default()
-        .await
-        .context("no way to the API server is configured")
 }
 
 impl Run {
