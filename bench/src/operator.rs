@@ -60,7 +60,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let client = cluster.client().await;
 
     let each = settings.resources.div_ceil(settings.rounds);
-    let operator = Operator::start(settings, cluster, None)?;
+    let mut operator = Operator::start(settings, cluster, None)?;
     let mut namespace = String::new();
     let mut new = Writes::default();
     for _ in 0..settings.rounds {
@@ -73,7 +73,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         settled(&client).await?;
         applied(&client, &namespace)
             .await
-            .with_context(|| operator.process.log_tail(5))?;
+            .with_context(|| operator.describe())?;
         new = Writes::read(&client).await?.since(&before);
         // These are the benchmark's own.
         new.0.remove("POST cabloyclusters 201");
@@ -246,14 +246,16 @@ pub async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
                     condition.type_ == "WorkloadsApplied" && condition.status == "True"
                 })
         };
-        let done = all.iter().filter(is_applied).count();
-        if done == all.len() {
+        let Some(waiting) = all.iter().find(|resource| !is_applied(resource)) else {
             return Ok(());
-        }
+        };
         ensure!(
             begun.elapsed() < TIMEOUT,
-            "{done} of {} resources are applied",
-            all.len()
+            "{} of {} resources are applied, and {} has the status {}",
+            all.iter().filter(is_applied).count(),
+            all.len(),
+            waiting.name_any(),
+            json!(waiting.status)
         );
         // A list costs the API server time, too.
         sleep(Duration::from_secs(1)).await;
@@ -314,6 +316,15 @@ impl Operator {
     /// Returns the ID of the process.
     pub fn pid(&self) -> u32 {
         self.process.pid()
+    }
+
+    /// Returns whether the process still runs, and the end of its log.
+    fn describe(&mut self) -> String {
+        let log = self.process.log_tail(20);
+        match self.process.exited() {
+            Some(status) => format!("the operator has ended with {status}:\n{log}"),
+            None => format!("the operator runs:\n{log}"),
+        }
     }
 
     /// Returns the number of finished reconciliations.
