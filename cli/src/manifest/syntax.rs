@@ -51,15 +51,31 @@ fn mistake(text: &str, error: &libyaml_safer::Error) -> Mistake {
     }
 }
 
-/// The port panics at a tag that a comma follows, as in `[!a, b]`. With a space before each comma, it finds that tag.
+/// The port panics at a tag that a comma follows, as in `[!a, b]`. With a space before that comma, it finds the tag.
 fn refuse_comma_after_tag(text: &str) -> Result<(), Mistake> {
-    if !text.contains('!') {
+    let mut spaced = String::with_capacity(text.len());
+    for part in text.split_inclusive(',') {
+        match part
+            .strip_suffix(',')
+            .filter(|before| may_end_in_tag(before))
+        {
+            // A colon before a space would end a key.
+            Some(before) if before.ends_with(':') => spaced.extend([before, "_ ,"]),
+            Some(before) => spaced.extend([before, " ,"]),
+            None => spaced.push_str(part),
+        }
+    }
+    if spaced == text {
         return Ok(());
     }
-    let spaced = text.replace(',', " ,") + "\n";
+    if !spaced.ends_with('\n') {
+        spaced.push('\n');
+    }
     let mut scanner = Scanner::new();
     scanner.set_input(spaced.as_bytes());
-    for token in scanner.map_while(Result::ok) {
+    for token in scanner {
+        // The scanner reads ahead, and drops the waiting tokens at a mistake. Such a tag may be among them.
+        let token = token.map_err(|error| mistake(text, &error))?;
         let end = usize::try_from(token.end_mark.index).unwrap_or(usize::MAX);
         let has_comma = spaced.get(end..).is_some_and(|rest| rest.starts_with(" ,"));
         if has_comma && matches!(token.data, TokenData::Tag { .. }) {
@@ -70,6 +86,12 @@ fn refuse_comma_after_tag(text: &str) -> Result<(), Mistake> {
         }
     }
     Ok(())
+}
+
+/// Returns whether a text without commas may end in a tag. One in the form `!<…>` can contain commas.
+fn may_end_in_tag(text: &str) -> bool {
+    let is_name = |name: &str| !name.contains([' ', '\t', '\r', '\n', '<']);
+    text.ends_with('>') || text.rsplit_once('!').is_some_and(|(_, name)| is_name(name))
 }
 
 /// Returns valid JSON as YAML with the same values and lines. YAML lacks escapes in pairs, such as `\ud83c\udf89`, and

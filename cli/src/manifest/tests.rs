@@ -100,6 +100,9 @@ fn what_kubectl_reads_has_its_values_also_if_yaml_1_2_refuses_it() {
         ("a:\n  b: {\n\t\"c\": 1\n}", json!({"b": {"c": 1}})),
         ("a: |\n  end", json!("end\n")),
         ("a: [hi!, '!b,'] # !c, d", json!(["hi!", "!b,"])),
+        ("a: !<tag:yaml.org,2002:str> 1 # !,", json!("1")),
+        ("a: hi!:,<b>,", json!("hi!:,<b>,")),
+        ("a: |\n  ,hi!,\n  @b", json!(",hi!,\n@b\n")),
         ("a: {path: /x?y=1}", json!({"path": "/x?y=1"})),
         (
             "\t{\"a\": \"\\ud83c\\udf89\\u00e9\\u0041 \\\\ud83c \\/ \u{2028} \u{7f}\"}",
@@ -110,11 +113,29 @@ fn what_kubectl_reads_has_its_values_also_if_yaml_1_2_refuses_it() {
     }
 }
 
+#[test]
+fn a_comma_after_a_tag_is_refused_also_beside_another_mistake() {
+    for text in [
+        "{!,%",
+        "[!a:, \"b",
+        "a: 1\n[!b, c]",
+        "[!<tag:yaml.org,2002:str>, b]",
+        "a: !<tag:yaml.org,2002:str> 1\nb: [!c, d]",
+    ] {
+        assert!(yaml::documents(text).is_err(), "{text}");
+    }
+}
+
 proptest::proptest! {
     #![proptest_config(proptest::prelude::ProptestConfig::with_cases(5_000))]
 
     #[test]
     fn no_text_causes_a_panic(text in r#"[-a1é:,?!&*%#|>'"\\\[\]{} \t\r\n]{0,12}"#) {
+        let _ = yaml::documents(&text);
+    }
+
+    #[test]
+    fn no_tag_causes_a_panic(text in r#"(\[|\]|\{|!|!,|!<|>|,|a|: |:|%|"|\\|\||#| |\n){0,12}"#) {
         let _ = yaml::documents(&text);
     }
 
