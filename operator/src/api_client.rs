@@ -13,10 +13,9 @@ const READ_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// Returns a client for the kubeconfig, or for the pod's service account.
 pub async fn connect() -> anyhow::Result<Client> {
-    let client = async { anyhow::Ok(with_timeout(Config::infer().await?)?) };
-    client
-        .await
-        .context("no way to the API server is configured")
+    let failure = "no way to the API server is configured";
+    let config = Config::infer().await.context(failure)?;
+    with_timeout(config).context(failure)
 }
 
 fn with_timeout(mut config: Config) -> kube::Result<Client> {

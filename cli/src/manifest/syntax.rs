@@ -53,18 +53,7 @@ fn mistake(text: &str, error: &libyaml_safer::Error) -> Mistake {
 
 /// The port panics at a tag that a comma follows, as in `[!a, b]`. With a space before that comma, it finds the tag.
 fn refuse_comma_after_tag(text: &str) -> Result<(), Mistake> {
-    let mut spaced = String::with_capacity(text.len());
-    for part in text.split_inclusive(',') {
-        match part
-            .strip_suffix(',')
-            .filter(|before| may_end_in_tag(before))
-        {
-            // A colon before a space would end a key.
-            Some(before) if before.ends_with(':') => spaced.extend([before, "_ ,"]),
-            Some(before) => spaced.extend([before, " ,"]),
-            None => spaced.push_str(part),
-        }
-    }
+    let mut spaced = with_space_after_tags(text);
     if spaced == text {
         return Ok(());
     }
@@ -86,6 +75,23 @@ fn refuse_comma_after_tag(text: &str) -> Result<(), Mistake> {
         }
     }
     Ok(())
+}
+
+/// Returns the text with a space before each comma that may follow a tag. Further spaces could make valid YAML invalid.
+fn with_space_after_tags(text: &str) -> String {
+    let mut spaced = String::with_capacity(text.len());
+    for part in text.split_inclusive(',') {
+        if let Some(before) = part.strip_suffix(',')
+            && may_end_in_tag(before)
+        {
+            // A colon before a space would end a key.
+            let comma = if before.ends_with(':') { "_ ," } else { " ," };
+            spaced.extend([before, comma]);
+        } else {
+            spaced.push_str(part);
+        }
+    }
+    spaced
 }
 
 /// Returns whether a text without commas may end in a tag. One in the form `!<…>` can contain commas.
