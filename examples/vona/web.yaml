@@ -17,25 +17,31 @@ spec:
             - {name: APP_NAME, value: shop}          # all Redis keys begin with it
             - {name: SERVER_WORKERS, value: "1"}     # with more, a worker that dies is not restarted
             - {name: SERVER_LISTEN_HOSTNAME, value: "0.0.0.0"}     # "::" in a cluster with IPv6
-            # The address in the browser. Without it, newer versions of Vona fail on each page that the server renders.
+            # The address in the browser. Without it, Vona builds links from the Host header of each request.
             - {name: SERVER_SERVE_PROTOCOL, value: http}
             - {name: SERVER_SERVE_HOST, value: "localhost:8080"}
+            - {name: CORS_WHITE_LIST, value: ""}     # other origins whose pages may call the app, with commas
             - {name: SERVER_KEYS, valueFrom: {secretKeyRef: {name: shop, key: keys}}}
-            # The default is SQLite, which pods cannot share. PostgreSQL is pg, with DATABASE_CLIENT_PG_*.
-            - {name: DATABASE_DEFAULT_CLIENT, value: mysql}
-            - {name: DATABASE_CLIENT_MYSQL_HOST, value: mysql}
-            - {name: DATABASE_CLIENT_MYSQL_DATABASE, value: shop}
-            - {name: DATABASE_CLIENT_MYSQL_USER, value: root}
-            - {name: DATABASE_CLIENT_MYSQL_PASSWORD, valueFrom: {secretKeyRef: {name: shop, key: database-password}}}
+            # Each new tenant gets the user admin with this password. Vona's default is 123456.
+            - {name: HOME_USER_PASSWORD_DEFAULT_ADMIN, valueFrom: {secretKeyRef: {name: shop, key: admin-password}}}
+            - {name: DATABASE_CLIENT_PG_HOST, value: pg}
+            - {name: DATABASE_CLIENT_PG_DATABASE, value: shop}
+            - {name: DATABASE_CLIENT_PG_USER, value: shop}
+            - {name: DATABASE_CLIENT_PG_PASSWORD, valueFrom: {secretKeyRef: {name: shop, key: database-password}}}
+            # The default is in ~/.vona, where all pods would write the same files.
+            - {name: LOGGER_DIR, value: /var/log/vona}
           ports: [{name: http, containerPort: 7102}]
           # Vona opens its port after it has updated its tables.
           startupProbe: {tcpSocket: {port: http}, periodSeconds: 2, failureThreshold: 150}
           readinessProbe: {tcpSocket: {port: http}, periodSeconds: 5}
           livenessProbe: {tcpSocket: {port: http}, periodSeconds: 10}
           resources: {requests: {cpu: 250m, memory: 512Mi}, limits: {memory: 1Gi}}
-          volumeMounts: [{name: home, mountPath: /home/node}]
-      # Vona keeps uploads in ~/.vona, and 5.0.280 in ~/vona. In production, use a volume that all pods share.
-      volumes: [{name: home, emptyDir: {}}]
+          volumeMounts:
+            - {name: home, mountPath: /home/node}
+            - {name: logs, mountPath: /var/log/vona}
+      volumes:
+        - {name: home, emptyDir: {}}                 # uploads, in ~/.vona; in production, a volume that all pods share
+        - {name: logs, emptyDir: {sizeLimit: 1Gi}}
 ---
 apiVersion: v1
 kind: Service

@@ -2,7 +2,8 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop-local
-resources: [../base, ../services]
+resources: [../services, ../base]
+sortOptions: {order: fifo}         # the CabloyCluster before the Deployment
 # With the tag "latest" Kubernetes would always pull the image. kind: docker build --tag shop:dev … && kind load
 # docker-image shop:dev
 images: [{name: shop, newTag: dev}]

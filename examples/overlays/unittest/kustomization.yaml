@@ -3,7 +3,8 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop-unittest
-resources: [../base, ../services]
+resources: [../services, ../base]
+sortOptions: {order: fifo}         # the CabloyCluster before the Deployment
 images: [{name: shop, newTag: dev}]
 generatorOptions: {disableNameSuffixHash: true}
 secretGenerator:

@@ -1,8 +1,9 @@
-# Three pods behind an Ingress. You provide Redis, MySQL and the Secrets shop, redis-main and shop-tls.
+# Three pods behind an Ingress. You provide Redis, PostgreSQL and the Secrets shop, redis-main and shop-tls.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop-prod
-resources: [../../vona, uploads.yaml, ingress.yaml]
+resources: [uploads.yaml, ../../vona, ingress.yaml]
+sortOptions: {order: fifo}         # the CabloyCluster before the Deployment
 replicas: [{name: shop-web, count: 3}]
 images: [{name: shop, newName: registry.example.com/shop, newTag: "42"}]
 patches:

@@ -1,13 +1,14 @@
-# A pod for running tests, from an image with the project's sources. Do not share its MySQL and Redis: in tests, Vona
+# A pod for running tests, from an image with the project's sources. Do not share its PostgreSQL and Redis: in tests, Vona
 # clears its keys at each start. No server and no agent run here. The operator only configures Redis.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop-unittest
-resources: [../../vona, ../../overlays/services]
+resources: [../services, ../../vona]
+sortOptions: {order: fifo}         # the CabloyCluster before the Deployment
 replicas: [{name: shop-web, count: 1}]
 secretGenerator:
   - name: shop
-    literals: [keys=only-for-a-trial, database-password=shop]
+    literals: [keys=only-for-a-trial, admin-password=only-for-a-trial, database-password=shop]
 images: [{name: shop, newTag: sources}]
 patches:
   - patch: |
