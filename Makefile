@@ -63,11 +63,11 @@ e2e-unit: ## Runs all generated cases of the unit tests, and the unit tests of t
 FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
 # Tests that boot a real app or use the node run one at a time, so they take most of the time. Each landing runs only the
 # upgrade from the last release, one story of deploys, one of native work, and the main job on the node. These are the others.
-OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images|knex_app|nest_app)::/) | test(/^apps::(adoption|backlog|guard|idle|moves|startups|takeover)::/) \
+OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images|knex_app|nest_app|vona_project)::/) | test(/^apps::(adoption|backlog|guard|idle|moves|startups|takeover)::/) \
 	| test(/^preload::(failover|locks|real_app|vona_app)::/) | test(the_example_for_egg) | test(mixed_releases)
 e2e-core: build build-release ## Runs the features that need no real app, chaos, the upgrade, and three stories with apps.
 	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS))'
-e2e-apps: build ## Runs the other tests with real apps or on the node.
+e2e-apps: build build-vona-project ## Runs the other tests with real apps or on the node.
 	$(ignored) --profile e2e -E '($(FEATURES)) & ($(OTHER_APPS))'
 # These two need a machine that does nothing else.
 e2e-latency: build
@@ -86,7 +86,7 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each --lanes $(LANES)
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
-NIGHTLY = dist helm argo-cd argo-rollouts vona scale-out files oldest-kubernetes newest-kubernetes ipv6 old-redis others \
+NIGHTLY = dist helm argo-cd argo-rollouts scale-out files oldest-kubernetes newest-kubernetes ipv6 old-redis others \
 	election engine any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
 	operations-nodes file-version private-names newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
@@ -102,13 +102,13 @@ nightly-each-operation: e2e-operations
 nightly-model:
 	$(ignored) $(SIMULATOR) nightly_
 nightly-dist: dist
-nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-vona nightly-scale-out nightly-files: nightly-%: build
+nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-scale-out nightly-files: nightly-%: build
 	$(ignored) --profile nightly $(subst -,_,$*)::nightly_
 # Pinned frameworks without our help, further versions of Redis, and the tools of the tests. It takes each nightly test
 # that has no part of its own, so that none is forgotten.
 nightly-others: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|vona|scale_out|files|platforms|apps::private_names)::/)'
+		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|scale_out|files|platforms|apps::private_names)::/)'
 # Boots each real app once for each private name that the preload uses. NAMES=appStarted,_getQueue selects some.
 nightly-private-names: build
 	$(ignored) --profile nightly apps::private_names::
@@ -151,15 +151,14 @@ nightly-operations-nodes: build
 nightly-file-version: build
 	target/debug/cabloy-operations --each --only troubled-file-version --settle 300 --app cabloy4
 	target/debug/cabloy-operations --each --only troubled-file-version --settle 300 --app vona
-# The operations of a real app, with the newest release of its framework that npm serves.
+# The newest release of each framework that npm serves.
 nightly-newest-cabloy4: export CABLOY_V4_PROJECT = $(CURDIR)/target/newest/cabloy-v4
-nightly-newest-vona: export CABLOY_VONA_BUILD = $(CURDIR)/target/newest/vona
 nightly-newest-cabloy4:
 	tests/apps/cabloy-v4/new-project.sh $(CABLOY_V4_PROJECT)
 	$(MAKE) --no-print-directory nightly-operations-cabloy4
-nightly-newest-vona:
-	tests/apps/vona/new-project.sh $(CABLOY_VONA_BUILD)
-	$(MAKE) --no-print-directory nightly-operations-vona
+nightly-newest-vona: build
+	CABLOY_VONA_VERSION=$$(npm view cabloy version) && export CABLOY_VONA_VERSION && echo "cabloy $$CABLOY_VONA_VERSION" && \
+		target/debug/cabloy-test-cluster prepare --suite vona-project && $(ignored) --profile nightly -E 'test(/^vona_project::/)'
 nightly-operations-generic:
 	$(MAKE) --no-print-directory operations MINUTES=$(APP_MINUTES) SEED=$(NIGHT) OPERATIONS=--generic
 nightly-operations-cabloy4 nightly-operations-vona: nightly-operations-%:
@@ -171,7 +170,7 @@ define build-suite
 	@target/debug/cabloy-test-cluster prepare --suite $(1) & prepare=$$!; \
 		cargo test --workspace --locked --no-run --quiet --test '*' && $(unit-tests) --no-run --quiet $(2) && wait $$prepare
 endef
-.PHONY: build-test build-release build-optimized build-e2e
+.PHONY: build-test build-release build-vona-project build-optimized build-e2e
 
 # What `make test` needs.
 build-test:
@@ -187,8 +186,12 @@ build-release:
 	cargo build --workspace --locked --bin cabloy-test-cluster
 	target/debug/cabloy-test-cluster prepare-release
 
+# A new project, built by Vona's own builder. The gate does not need it.
+build-vona-project: build
+	target/debug/cabloy-test-cluster prepare --suite vona-project
+
 # What `make e2e` needs, so that no compiler runs beside its tests.
-build-e2e: build build-release build-optimized tests/monitoring/node_modules/.package-lock.json
+build-e2e: build build-release build-vona-project build-optimized tests/monitoring/node_modules/.package-lock.json
 	tests/run.sh --no-run $(SIMULATOR)
 
 # The agent for the soak test.

@@ -28,9 +28,6 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      # Vona's builder needs it.
-      - run: npm install --global pnpm@11
-        if: inputs.target == 'nightly-newest-vona'
       - uses: actions/setup-go@v6
         with: {go-version: "1.27", cache-dependency-path: tests/tools/kube/go.sum}
       - uses: mamba-org/setup-micromamba@v2
@@ -50,7 +47,7 @@ jobs:
           path: |
             /tmp/cache/cabloy/*
             !/tmp/cache/cabloy/images
-          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'tests/releases/README.md', 'tests/lint/run.sh', 'tests/**/go.sum', 'tests/**/package-lock.json') }}
+          key: tools-${{ env.CACHE }}-${{ hashFiles('Makefile', 'tests/releases/README.md', 'tests/lint/run.sh', 'tests/**/go.sum', 'tests/**/package-lock.json', 'tests/apps/vona-project/**') }}
       - run: make "$TARGET"
         env:
           TARGET: ${{ inputs.target }}

@@ -42,4 +42,4 @@ mod team_dashboard;
 mod terminations;
 mod ticks;
 mod upgrades;
-mod vona;
+mod vona_project;

@@ -7,7 +7,7 @@ use std::fs;
 
 use cabloy_model::reports::agent_status::{AgentStatus, ScheduleStatus};
 use cabloy_testkit::{process::program, wait::until};
-use cabloy_tests::images::nest;
+use cabloy_tests::images::{nest, postgres};
 use cabloy_tests::testbed::{POD, Testbed};
 use cabloy_tests::{load, require_node};
 use k8s_openapi::api::core::v1::Pod;
@@ -55,7 +55,7 @@ fn worker(more: &Value) -> String {
 
 /// Deploys the app as it runs without the operator.
 async fn deploy(stage: &Testbed) {
-    for image in [nest::app(), nest::database()] {
+    for image in [nest::app(), postgres::image()] {
         stage.cluster.import_image(&image.unwrap()).await;
     }
     let probe = |port: u16| json!({"tcpSocket": {"port": port}, "periodSeconds": 1});
@@ -67,7 +67,7 @@ async fn deploy(stage: &Testbed) {
     let mut database = deployment(
         "db",
         1,
-        &json!({"image": "nest-db:1", "readinessProbe": probe(5432)}),
+        &json!({"image": postgres::NAME, "readinessProbe": probe(5432)}),
     );
     database["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(1);
     let settings = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"NODE_OPTIONS": HEAP}});

@@ -10,7 +10,9 @@
 pub mod cabloy_v4;
 pub mod dockerfile;
 pub mod nest;
+pub mod postgres;
 pub mod vona;
+pub mod vona_project;
 
 use std::{
     env, fs,

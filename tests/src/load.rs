@@ -60,7 +60,10 @@ pub async fn start_on(stage: &Testbed, path: &str) {
 }
 
 /// Starts a pod that runs `main.js` of these files, and waits until it listens on port 8080.
-pub(crate) async fn start_pod(stage: &Testbed, name: &str, files: &Value, env: &Value) {
+///
+/// # Panics
+/// Panics if it does not start.
+pub async fn start_pod(stage: &Testbed, name: &str, files: &Value, env: &Value) {
     stage.apply(&manifest(name, files, env)).await;
     let pod = format!("pod/{name}");
     let args = ["wait", "--for=condition=Ready", &pod, "--timeout=120s"];
@@ -76,7 +79,10 @@ pub async fn seen(stage: &Testbed) -> Seen {
 }
 
 /// Returns the answer of a pod of [`start_pod`].
-pub(crate) async fn report_of<T: DeserializeOwned>(stage: &Testbed, name: &str) -> T {
+///
+/// # Panics
+/// Panics if it does not answer.
+pub async fn report_of<T: DeserializeOwned>(stage: &Testbed, name: &str) -> T {
     let ip = stage
         .kubectl(&["get", "pod", name, "--output=jsonpath={.status.podIP}"])
         .await;
@@ -107,7 +113,7 @@ spec:
       image: shop:1
       command: [node, /code/main.js]
       env: {env}
-      resources: {{requests: {{cpu: 50m}}}}
+      resources: {{requests: {{cpu: 50m, memory: 64Mi}}, limits: {{memory: 512Mi}}}}
       readinessProbe: {{tcpSocket: {{port: 8080}}, periodSeconds: 1}}
       volumeMounts: [{{name: code, mountPath: /code}}]
   volumes: [{{name: code, configMap: {{name: {name}}}}}]

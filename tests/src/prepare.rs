@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use cabloy_testkit::redis::{self, Version};
 use cabloy_testkit::{cabloy, cache, go, mariadb, npm};
 
-use crate::images::{self, cabloy_v4, nest};
+use crate::images::{self, cabloy_v4, nest, postgres, vona_project};
 use crate::supervisor::check_node;
 use crate::tools::{NodeTools, Tools};
 
@@ -18,6 +18,8 @@ pub enum Suite {
     Test,
     /// Those of `make test` and `make e2e`.
     E2e,
+    /// The story of a new Vona project. The gate does not run it, so the other suites leave its build out.
+    VonaProject,
 }
 
 /// Name and function of a task.
@@ -75,7 +77,7 @@ const E2E_TASKS: &[Task] = &[
                 cabloy_v4::app,
                 cabloy_v4::database,
                 nest::app,
-                nest::database,
+                postgres::image,
             ];
             for make in made {
                 make()?;
@@ -84,6 +86,13 @@ const E2E_TASKS: &[Task] = &[
         Ok(())
     }),
 ];
+
+const VONA_PROJECT_TASK: Task = ("a new Vona project", || {
+    if check_node().is_ok() {
+        vona_project::releases()?;
+    }
+    Ok(())
+});
 
 /// Installs the npm packages of these folders of `tests`.
 fn install(fixtures: &[&str]) -> Result<()> {
@@ -103,6 +112,7 @@ pub fn prepare(suite: Suite) -> Result<()> {
     let tasks = match suite {
         Suite::Test => TEST_TASKS.to_vec(),
         Suite::E2e => [TEST_TASKS, E2E_TASKS].concat(),
+        Suite::VonaProject => vec![VONA_PROJECT_TASK],
     };
     let failed: Vec<String> = thread::scope(|scope| {
         let running: Vec<_> = tasks

@@ -1,4 +1,4 @@
-//! Image of the real Vona app in `tests/apps/vona`, from `examples/vona/Dockerfile`.
+//! Image of the light Vona app in `tests/apps/vona`, from `examples/vona/Dockerfile`.
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -13,9 +13,12 @@ use super::{Key, Store, copy_program, output, program, programs, run};
 /// Name of the image.
 pub const NAME: &str = "docker.io/library/shop:vona";
 
+pub(super) const DOCKERFILE: &str = "examples/vona/Dockerfile";
+
+/// The app runs on the same Node.js as in the tests without a node.
 const BASE: &str = "docker.io/library/node:24";
 
-/// Does the rest of the work of Vona's builder, which is not in the npm registry. `start.mjs` does the other part.
+/// Does the rest of the work of Vona's builder, which this app does without. `start.mjs` does the other part.
 const BOOTSTRAP: &str = "await import('./server.mjs');\n";
 
 /// Configuration of the app: one of its own schedules runs each second.
@@ -27,9 +30,6 @@ const CONFIG: &str = "export default async () => ({ onions: { schedule: { 'fx-pr
 /// # Errors
 /// Fails if the image cannot be built.
 pub fn app() -> Result<PathBuf> {
-    if let Some(project) = env::var_os("CABLOY_VONA_BUILD") {
-        return built_by_vona(project.as_ref());
-    }
     let checkout = cache::checkout();
     let parts = [
         ("tests/apps/vona/app", ""),
@@ -42,10 +42,7 @@ pub fn app() -> Result<PathBuf> {
     let packages = ["package.json", "package-lock.json"];
     let mut key = Key::of("vona 1");
     key.text(CONFIG);
-    let others = [
-        "examples/vona/Dockerfile",
-        "tests/apps/vona/package-lock.json",
-    ];
+    let others = [DOCKERFILE, "tests/apps/vona/package-lock.json"];
     for path in parts.iter().map(|part| part.0).chain(others) {
         key.tree(&checkout, path.as_ref())?;
     }
@@ -60,27 +57,24 @@ pub fn app() -> Result<PathBuf> {
         }
         fs::write(built.join("bootstrap.js"), BOOTSTRAP)?;
         fs::write(built.join("config/config.prod.ts"), CONFIG)?;
-        store.build_vona(project.path(), dir)
-    })?;
-    Ok(dir.join("app.tar"))
-}
-
-/// Returns the image of a project that Vona's own builder has built, as `tests/apps/vona/new-project.sh` leaves it.
-fn built_by_vona(project: &Path) -> Result<PathBuf> {
-    let mut key = Key::of("vona build 1");
-    key.tree(project, "dist/docker".as_ref())?;
-    key.tree(&cache::checkout(), "examples/vona/Dockerfile".as_ref())?;
-    let dir = Store::open()?.kept("vona-build", &key, |store, dir| {
-        store.build_vona(project, dir)
+        store.build_vona(project.path(), BASE, &vona::node(), NAME)?;
+        store.save(NAME, &dir.join("app.tar"))
     })?;
     Ok(dir.join("app.tar"))
 }
 
 impl Store {
-    /// Builds the example's Dockerfile with `project` as its context, and saves the image in `dir`.
-    fn build_vona(&self, project: &Path, dir: &Path) -> Result<()> {
-        if !self.pull(BASE) {
-            self.node_base()?;
+    /// Builds the example's Dockerfile as the image `name`, with `project` as its context. If the image `base` cannot
+    /// be pulled, a replacement gets the program `node`.
+    pub(super) fn build_vona(
+        &self,
+        project: &Path,
+        base: &str,
+        node: &Path,
+        name: &str,
+    ) -> Result<()> {
+        if !self.pull(base) {
+            self.node_base(base, node)?;
         }
         run(self
             .buildah("bud")
@@ -88,19 +82,16 @@ impl Store {
                 "--isolation",
                 "chroot",
                 "--pull-never",
-                "--tag",
-                NAME,
                 "--format",
                 "docker",
-                "--file",
             ])
-            .arg(cache::checkout().join("examples/vona/Dockerfile"))
-            .arg(project))?;
-        self.save(NAME, &dir.join("app.tar"))
+            .args(["--from", base, "--tag", name, "--file"])
+            .arg(cache::checkout().join(DOCKERFILE))
+            .arg(project))
     }
 
-    /// Builds a replacement for the base image: Node.js 24, and this machine's npm with its registry and certificates.
-    fn node_base(&self) -> Result<()> {
+    /// Builds a replacement for the base image: `node`, and this machine's npm with its registry and certificates.
+    fn node_base(&self, base: &str, node: &Path) -> Result<()> {
         let registry = output(Command::new("npm").args(["config", "get", "registry"]))?;
         let registry = format!("npm_config_registry={}", registry.trim());
         let config = [
@@ -110,9 +101,10 @@ impl Store {
             ["--env", "npm_config_ignore_scripts=true"],
             ["--env", "npm_config_cafile=/etc/ca.crt"],
         ];
-        self.make(BASE, &Key::of("node24 1"), &config, |root| {
+        self.make(base, &Key::of("node with npm 1"), &config, |root| {
             programs(root, &[])?;
-            copy_program(root, &vona::node(), "usr/bin/node")?;
+            copy_program(root, node, "usr/bin/node")?;
+            copy_resolver(root, node)?;
             let script = program("npm")?.canonicalize()?;
             let package = script.ancestors().nth(2).context("the folder of npm")?;
             run(Command::new("cp")
@@ -133,4 +125,19 @@ impl Store {
             )?)
         })
     }
+}
+
+/// Copies the part of the C library that the package `sharp` needs, and Node.js itself does not.
+fn copy_resolver(root: &Path, node: &Path) -> Result<()> {
+    const RESOLVER: &str = "libresolv.so.2";
+    let (place, libc) = crate::oci::shared_libraries(node)?
+        .into_iter()
+        .find(|(place, _)| place.ends_with("/libc.so.6"))
+        .context("Node.js does not use glibc")?;
+    let target = root.join(place.trim_start_matches('/'));
+    fs::copy(
+        libc.with_file_name(RESOLVER),
+        target.with_file_name(RESOLVER),
+    )?;
+    Ok(())
 }
