@@ -28,8 +28,8 @@ const BEANS: &str = "
 ";
 
 /// Waits until the Deployment has only pods of its newest revision.
-const AWAIT_ROLLOUT: &str = r#"kubectl rollout status deployment/shop-web
-while kubectl get pods --selector app=shop-web --output yaml | grep -q deletionTimestamp; do sleep 1; done"#;
+const AWAIT_ROLLOUT: &str = "kubectl rollout status deployment/shop-web
+while kubectl get pods --selector app=shop-web --output yaml | grep -q deletionTimestamp; do sleep 1; done";
 
 /// The user's project folder, and the namespace of the app.
 struct Project {
@@ -94,19 +94,19 @@ impl Project {
 
     /// Waits until `cabloy status` reports no problem, and returns its output.
     async fn await_ok(&self) -> String {
-        self.shell(r#"until cabloy status > status && head -1 status | grep -qw ok; do sleep 2; done; cat status"#)
+        self.shell("until cabloy status > status && head -1 status | grep -qw ok; do sleep 2; done; cat status")
             .await
     }
 
     async fn print_state(&self) {
-        let commands = r#"set +e
+        let commands = "set +e
 cabloy status 2>&1
 kubectl get pods,replicasets
 kubectl get events --sort-by lastTimestamp | tail -40
 kubectl logs deployment/pg --tail 20 2>&1
 kubectl logs pod/visitors --tail 20 2>&1
 kubectl logs --selector app=shop-web --all-containers --prefix --tail 40 2>&1
-true"#;
+true";
         eprintln!("{}", self.shell(commands).await);
     }
 }

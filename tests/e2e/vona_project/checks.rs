@@ -126,7 +126,7 @@ pub async fn one_pod_leads(stage: &Testbed) {
         let (ended_terms, open_term) = events.as_chunks();
         for [start, end] in ended_terms {
             let is_term = start.event == "start" && end.event == "end" && start.pod == end.pod;
-            assert!(is_term, "two leaders at once: {events:#?}");
+            assert!(is_term, "a term has no end before the next: {events:#?}");
         }
         let pods = stage.pods().await;
         matches!(open_term, [start] if pods.iter().any(|pod| pod.name_any() == start.pod))
