@@ -25,7 +25,7 @@ pub use self::record::record;
 use crate::cluster::Cluster;
 
 /// Namespace in which the samples were recorded.
-const NAMESPACE: &str = "release-sample";
+pub const NAMESPACE: &str = "release-sample";
 
 /// Timeout for programs to reach a state.
 const TIMEOUT: Duration = Duration::from_mins(1);

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use cabloy_engine::runs::{ClaimData, Outcome};
 use cabloy_model::reports::agent_status::ScheduleStatus;
-use cabloy_testkit::release::Release;
+use cabloy_model::role_move::RoleMoveProgress;
+use cabloy_testkit::release::{Release, assert_bad_days_open};
 use cabloy_testkit::require;
 use serde_json::json;
 
@@ -108,6 +110,13 @@ async fn old_and_new_leaders_that_stop_in_the_middle_of_many_ticks_lose_no_succe
     }
     let keys: BTreeSet<_> = calls.iter().map(|call| &call.key).collect();
     assert_eq!(keys.len(), calls.len(), "no run is repeated");
+}
+
+#[test]
+fn what_an_agent_of_a_release_has_stored_on_a_bad_day_opens_whole() {
+    assert_bad_days_open::<ClaimData>("stoppedClaim");
+    assert_bad_days_open::<Outcome>("stoppedResult");
+    assert_bad_days_open::<RoleMoveProgress>("moveProgress");
 }
 
 /// Writes an `agent.json` of format 1, as a backup can have it, with a schedule and a migration for revisions `a` and `b`.

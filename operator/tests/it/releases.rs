@@ -9,7 +9,10 @@ use std::collections::BTreeSet;
 
 use cabloy_crds::resource::CabloyCluster;
 use cabloy_model::{
-    files::{agent_config::LeaderFile, format},
+    files::{
+        agent_config::{BootFile, LeaderFile, Resource, Revision},
+        format,
+    },
     redis_edit::Unverified,
     reports::agent_status::AgentStatus,
     switchover::{Commit, SwitchoverState},
@@ -22,7 +25,7 @@ use cabloy_testkit::release::{assert_bad_days_open, lost};
 use cabloy_testkit::wait::until;
 use cabloy_testkit::{http, release};
 use cabloy_tests::cluster::{Cluster, Namespace, Shape};
-use cabloy_tests::releases::{Sample, SamplePod, StoredLedger, hashes, open_crd};
+use cabloy_tests::releases::{NAMESPACE, Sample, SamplePod, StoredLedger, hashes, open_crd};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -174,7 +177,8 @@ fn the_examples_of_each_release_are_understood() {
 #[test]
 fn the_report_of_an_agent_of_the_last_release_is_understood() {
     let sample = Sample::of(release::last());
-    let report = sample.json("status.json", "home").unwrap();
+    // Another namespace would change the length of the commands in a message, and its markup would no longer fit.
+    let report = sample.json("status.json", NAMESPACE).unwrap();
     let read = json!(AgentStatus::deserialize(&report).unwrap());
     for part in ["election", "schedules", "startups", "problems"] {
         assert_eq!(lost(part, &report[part], &read[part]), [""; 0]);
@@ -185,6 +189,9 @@ fn the_report_of_an_agent_of_the_last_release_is_understood() {
 fn what_the_operator_of_a_release_has_stored_on_a_bad_day_opens_whole() {
     assert_bad_days_open::<LeaderFile>("leader.json");
     assert_bad_days_open::<Vec<Unverified>>("unproved");
+    assert_bad_days_open::<BootFile>("boot.json");
+    assert_bad_days_open::<Resource>("resource");
+    assert_bad_days_open::<Revision>("revision");
 }
 
 /// Returns the hash of the revision that new pods get.

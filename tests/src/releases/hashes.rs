@@ -7,6 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use cabloy_model::object_names::{CONTAINER_INPUTS, REDIS_INPUTS, WORKLOAD_INPUTS};
 use cabloy_testkit::wait::try_until;
 use serde_json::Value;
 
@@ -47,7 +48,7 @@ fn read(objects: &Value) -> Result<Hashes> {
         let pod = &workload["spec"]["template"]["metadata"];
         let boot = config_map(text(&pod["annotations"]["cabloy.io/boot"]))
             .with_context(|| format!("{name} is not injected"))?;
-        for inputs in ["cabloy.io/redis-inputs", "cabloy.io/workload-inputs"] {
+        for inputs in [CONTAINER_INPUTS, REDIS_INPUTS, WORKLOAD_INPUTS] {
             let hash = boot["metadata"]["annotations"][inputs]
                 .as_str()
                 .context(inputs)?;

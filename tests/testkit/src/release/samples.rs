@@ -5,7 +5,7 @@ use std::fs;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
-use super::entries;
+use super::{Entry, entries};
 use crate::cache::checkout;
 
 /// Returns the paths of the values in `old` that `new` lacks or has changed.
@@ -27,23 +27,30 @@ pub fn lost(path: &str, old: &Value, new: &Value) -> Vec<String> {
 /// Reads one part of each release's `bad-day.json` as a `T`, and writes it again.
 ///
 /// # Panics
-/// The part cannot be read, or a value is lost.
+/// The part cannot be read, or a value is lost. A release lacks the part, although an earlier one has it.
 pub fn assert_bad_days_open<T: Serialize + DeserializeOwned>(part: &str) {
     // The samples before that of 0.4.0 have no such file.
-    let releases = entries()
+    let samples = entries()
         .iter()
-        .skip_while(|entry| entry.version != "0.4.0");
+        .skip_while(|entry| entry.version != "0.4.0")
+        .map(|release| (&release.version, bad_day(release)))
+        .skip_while(|(_, sample)| sample.get(part).is_none());
     let mut opened = 0;
-    for release in releases {
-        let folder = checkout().join("tests/releases").join(&release.commit);
-        let open = || -> anyhow::Result<Vec<String>> {
-            let sample: Value = serde_json::from_slice(&fs::read(folder.join("bad-day.json"))?)?;
-            let read = T::deserialize(&sample[part])?;
-            Ok(lost(part, &sample[part], &json!(read)))
-        };
-        let lost = open().unwrap_or_else(|error| panic!("{}: {part}: {error}", release.version));
-        assert_eq!(lost, [""; 0], "{}", release.version);
+    for (version, sample) in samples {
+        let read = T::deserialize(&sample[part])
+            .unwrap_or_else(|error| panic!("{version}: {part}: {error}"));
+        let lost = lost(part, &sample[part], &json!(read));
+        assert_eq!(lost, [""; 0], "{version}");
         opened += 1;
     }
     assert!(opened > 0, "no release has a sample of {part}");
+}
+
+fn bad_day(release: &Entry) -> Value {
+    let folder = checkout().join("tests/releases").join(&release.commit);
+    let read = || -> anyhow::Result<Value> {
+        let text = fs::read(folder.join("bad-day.json"))?;
+        Ok(serde_json::from_slice(&text)?)
+    };
+    read().unwrap_or_else(|error| panic!("{}: {error}", release.version))
 }
