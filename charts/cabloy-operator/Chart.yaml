@@ -2,8 +2,8 @@ apiVersion: v2
 name: cabloy-operator
 description: Runs CabloyJS apps on Kubernetes without lost schedules, failed requests or stalled jobs
 type: application
-version: 0.7.0
-appVersion: "0.7.0"
+version: 0.8.0
+appVersion: "0.8.0"
 # Kubernetes 1.30 is the first one with admission policies in v1, and with preStop.sleep by default.
 kubeVersion: ">=1.30.0-0"
 keywords:

@@ -3,7 +3,7 @@
 # docker-compose.yml, which has `app` and `redis`.
 services:
   cabloy:
-    image: localhost/cabloy-cli:0.7.0
+    image: localhost/cabloy-cli:0.8.0
     command: dev /schedules/shop.yaml --host app --redis redis:6379 --dashboard 0.0.0.0:7099
     volumes: ["./schedules:/schedules:ro"]
     ports: ["127.0.0.1:7099:7099"]      # the web page, for this machine only; both ports must be that of --dashboard
