@@ -704,8 +704,8 @@ mod tests {
             (edits.load(Ordering::Relaxed), refusal)
         };
 
-        assert_eq!(suspend("0.6.0").await, (1, None));
-        let (edits, refusal) = suspend("0.5.0").await;
+        assert_eq!(suspend("0.7.0").await, (1, None));
+        let (edits, refusal) = suspend("0.6.0").await;
         assert_eq!(edits, 0);
         let refusal = refusal.unwrap();
         let command = "kubectl rollout restart deployment/shop-web --namespace shop --context prod";

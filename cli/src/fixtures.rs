@@ -95,7 +95,7 @@ pub fn leader() -> AgentStatus {
         "deadline": "2026-12-17T02:20:00Z", "trigger": "zhen.20261217T021500Z" }]);
 
     serde_json::from_value(json!({
-        "version": "0.6.0",
+        "version": "0.7.0",
         "pod": "shop-web-7d9c6-k2xq4",
         "ready": true,
         "draining": false,

@@ -43,7 +43,7 @@ impl FromRequestParts<Arc<Overview>> for Audience {
             match (&loaded.file.agent_token, sent) {
                 (Some(token), Some(sent)) => token.matches(sent.as_bytes()),
                 (Some(_), None) => false,
-                // `cabloy dev` listens only on its own computer. An operator of 0.6.0 has no token to send.
+                // `cabloy dev` listens only on its own computer.
                 (None, _) => true,
             }
         });

@@ -174,7 +174,6 @@ impl Runs {
             workload,
             elect,
             revision: environment.hash().to_owned(),
-            sends_heartbeats: true,
         }
     }
 

@@ -20,7 +20,7 @@ fn removal(id: Option<&str>, until: jiff::Timestamp) -> Value {
 async fn remove(stage: &Stage, agent: &Agent, request: &Value) -> JobReceipt {
     stage
         .files
-        .edit(|file| file["queues"]["removals"] = json!([request]));
+        .edit(|file| file["queues"]["moreRequests"] = json!([request]));
     let wanted = serde_json::from_value(request.clone()).unwrap();
     let status = agent
         .until("the removal", |status| {
@@ -186,7 +186,7 @@ async fn a_request_that_fails_stops_no_later_one() {
     let requests = ["broken", "good"].map(|id| removal(Some(id), until));
     stage
         .files
-        .edit(|file| file["queues"]["removals"] = json!(requests));
+        .edit(|file| file["queues"]["moreRequests"] = json!(requests));
 
     let agent = stage.agent("a").hasten("queues").start();
     let status = agent
@@ -216,9 +216,9 @@ async fn a_removal_waits_for_the_end_of_a_move() {
     stage.files.edit(|file| {
         let data = json!({"jobs": {"prefix": "bull_shop:queue"}});
         file["moves"] = json!([{"id": 7, "role": "queue", "data": data, "from": client(&stage.redis[0]), "to": client(&server), "rolling": true}]);
-        file["queues"]["removals"] = json!([request]);
         // The same round carries this one out.
-        file["queues"]["retries"] = json!([{"jobs": {"queue": QUEUE, "id": "8"}, "until": until}]);
+        let retry = json!({"jobs": {"queue": QUEUE, "id": "8"}, "until": until});
+        file["queues"]["moreRequests"] = json!([request, retry]);
     });
     let agent = stage.agent("a").hasten("queues").start();
     agent

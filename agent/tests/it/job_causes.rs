@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use cabloy_model::reports::queue_report::FailedJobs;
 use cabloy_testkit::redis::Redis;
-use cabloy_testkit::{release::Release, require, wait};
+use cabloy_testkit::wait;
 use serde_json::json;
 
 use crate::harness::{Agent, SOON, Stage};
@@ -217,30 +217,4 @@ async fn a_long_error_keeps_its_cause_and_a_search_reveals_neither_data_nor_secr
             .contains("'amount' cannot be null")
     })
     .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn an_agent_of_the_last_release_removes_no_job_for_a_cause() {
-    let release = require!(Release::last());
-    let server = Redis::start();
-    let (stage, agent) = start(&server, &[("-", "Request failed", 8)]).await;
-    let cause = list(&agent, &[]).await.causes.unwrap().rows.remove(0);
-    agent.terminate();
-
-    let jobs = json!({"queue": QUEUE, "match": cause.pattern});
-    stage.files.edit(|file| {
-        file["queues"]["moreRequests"] =
-            json!([{"action": "Remove", "jobs": jobs, "until": "1970-01-01T00:00:01Z"}]);
-    });
-    let old = stage
-        .agent("old")
-        .program(&release.agent())
-        .hasten("queues")
-        .start();
-    let status = old
-        .until("the receipt", |status| !status.job_receipts.is_empty())
-        .await;
-    assert_eq!(status.job_receipts[0].count, 0);
-    assert_eq!(list(&old, &[]).await.total, 8);
 }

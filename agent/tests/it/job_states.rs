@@ -124,13 +124,13 @@ impl World {
     }
 
     /// Waits for the result of a request, and returns its number of jobs.
-    async fn request(&self, list: &str, mut request: Value) -> u64 {
+    async fn request(&self, mut request: Value) -> u64 {
         let until = Timestamp::now();
         request["until"] = json!(until);
         self.stage
             .files
-            .edit(|file| file["queues"][list] = json!([request]));
-        let status = self.agent.until(list, |status| {
+            .edit(|file| file["queues"]["moreRequests"] = json!([request]));
+        let status = self.agent.until("the receipt", |status| {
             status
                 .job_receipts
                 .iter()
@@ -146,7 +146,7 @@ impl World {
 
     async fn cancel(&self, id: &str) -> u64 {
         let request = json!({"cancel": true, "jobs": {"queue": "images", "id": id}});
-        self.request("moreRequests", request).await
+        self.request(request).await
     }
 }
 
@@ -204,7 +204,7 @@ async fn a_job_that_ends_its_process_is_named_cancelled_and_retried_after_the_fi
         let key = format!("{ROOT}poison");
         let () = world.server.run(&["HSET", &key, "defa", "stalled"]);
         let retry = json!({"jobs": {"queue": "images", "id": "poison"}});
-        assert_eq!(world.request("retries", retry).await, 1, "{library}");
+        assert_eq!(world.request(retry).await, 1, "{library}");
         assert_eq!(
             world.jobs("&id=poison").await.unwrap()[0].stalls,
             0,
@@ -237,7 +237,7 @@ async fn a_retried_job_keeps_its_priority() {
             .await;
 
         let retry = json!({"jobs": {"queue": "images", "id": "retried"}});
-        assert_eq!(world.request("retries", retry).await, 1, "{library}");
+        assert_eq!(world.request(retry).await, 1, "{library}");
         let jobs = world.jobs("").await.unwrap();
         let waiting: Vec<_> = jobs
             .iter()
@@ -386,12 +386,7 @@ async fn a_queue_of_bull_is_failing_only_if_a_success_would_show() {
         assert_eq!(counts.last_failure.unwrap().message, "no ink");
 
         // An event would make it look like a queue of `BullMQ`.
-        assert_eq!(
-            world
-                .request("retries", json!({"jobs": {"queue": "images"}}))
-                .await,
-            1
-        );
+        assert_eq!(world.request(json!({"jobs": {"queue": "images"}})).await, 1);
         assert!(
             !world
                 .server

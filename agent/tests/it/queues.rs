@@ -416,7 +416,7 @@ async fn failures_count_also_if_the_app_removes_failed_jobs() {
     let removal = json!({"action": "Remove", "jobs": {"queue": "shop-report.render"}, "until": "1970-01-01T00:00:01Z"});
     stage
         .files
-        .edit(|file| file["queues"]["removals"] = json!([removal]));
+        .edit(|file| file["queues"]["moreRequests"] = json!([removal]));
     wait::until("its removal", SOON, async || !is_failing()).await;
 }
 
@@ -432,7 +432,7 @@ async fn a_finished_retry_is_not_repeated_for_the_jobs_of_an_older_snapshot() {
     let request = json!({"jobs": {"queue": "shop-report.render"}, "until": "2026-01-01T00:00:00Z"});
     stage
         .files
-        .edit(|file| file["queues"]["retries"] = json!([request]));
+        .edit(|file| file["queues"]["moreRequests"] = json!([request]));
     let agent = stage.agent("a").hasten("queues").start();
     agent
         .until("the retry", |status| status.job_receipts.len() == 1)
@@ -477,7 +477,7 @@ async fn a_named_queue_is_counted_listed_and_retried_without_a_scan() {
             json!({"jobs": {"queue": "shop-report.render"}, "until": "2026-01-01T00:00:00Z"});
         stage
             .files
-            .edit(|file| file["queues"]["retries"] = json!([request]));
+            .edit(|file| file["queues"]["moreRequests"] = json!([request]));
         agent
             .until("the retry", |status| status.job_receipts.len() == 1)
             .await;

@@ -300,3 +300,28 @@ async fn agents_of_the_last_release_and_new_ones_take_runs_from_each_other() {
     assert_eq!(leader(&agents).await.name(), "old");
     assert_none_lost_or_doubled(&calls, skipped(&agents).await);
 }
+
+/// Until 0.9: that leader watches for silence only if the answer of the delegate has `shows_signs`.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_leader_of_the_last_release_expects_heartbeats_from_a_new_agent() {
+    let old = require!(Release::last()).agent();
+    let stage = Stage::new(1);
+    stage.answer_of("new", "/a", Answer::Hang);
+    stage
+        .files
+        .edit(|file| file["schedules"] = json!([any_pod("a", PERIOD_MS)]));
+    let old = [stage.agent("old").program(&old).start()];
+    leader(&old).await;
+    let _new = stage.agent("new").start();
+
+    let claim = wait::until("the claim for the new agent", SOON, async || {
+        let records: Vec<String> = stage.redis[0].run(&["HVALS", "cabloy:{prod/shop}:records"]);
+        records
+            .into_iter()
+            .map(|record| record.replace('\\', ""))
+            .find(|record| record.contains(r#""pod":"new","uid""#))
+    })
+    .await;
+    assert!(claim.contains(r#""signs":true"#), "{claim}");
+}

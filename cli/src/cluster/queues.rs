@@ -64,13 +64,7 @@ impl Cluster {
         jobs: &JobSelector,
         after: Option<Cursor>,
     ) -> Result<FailedJobs, String> {
-        if !jobs.pattern.as_ref().is_some_and(JobPattern::has_cause) {
-            return self
-                .query_any_agent(app, &failed_jobs_path(jobs, after))
-                .await;
-        }
-        let app = without_agents_of_0_6(app)?;
-        self.query_any_agent(&app, &failed_jobs_path(jobs, after))
+        self.query_any_agent(app, &failed_jobs_path(jobs, after))
             .await
     }
 
@@ -120,28 +114,6 @@ impl Cluster {
             .map_err(|error| error.to_string())?;
         serde_json::from_str(&output).map_err(|error| error.to_string())
     }
-}
-
-/// Until 0.8: an agent of 0.6.0 finds no job of a cause, so its empty list would be false.
-///
-/// # Errors
-/// Such an agent leads. It would finish a request for a cause without any effect.
-fn without_agents_of_0_6(app: &App) -> Result<App, String> {
-    let is_old = |version: &Option<String>| {
-        version
-            .as_ref()
-            .is_some_and(|version| version.starts_with("0.6."))
-    };
-    if let Some(leader) = app.leader.as_ref().filter(|leader| is_old(&leader.version)) {
-        return Err(format!(
-            "leader {} has an agent of 0.6, which cannot select a cause: try again when its pod \
-             has restarted, or match a part of the error",
-            leader.pod
-        ));
-    }
-    let mut app = app.clone();
-    app.pods.retain(|pod| !is_old(&pod.agent_version));
-    Ok(app)
 }
 
 /// Returns the endpoint of the counts of one queue, or of all.
@@ -229,19 +201,4 @@ pub async fn read(
         problem: report.problem,
         ..QueueReport::new(matching, by_tenant)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cause_is_refused_while_an_agent_of_the_last_release_leads() {
-        let (_, mut app) = crate::fixtures::sharded(None);
-        app.leader.as_mut().unwrap().version = Some(env!("CARGO_PKG_VERSION").into());
-        assert!(without_agents_of_0_6(&app).is_ok());
-        app.leader.as_mut().unwrap().version = Some("0.6.0".into());
-        let refusal = without_agents_of_0_6(&app).unwrap_err();
-        assert!(refusal.contains("cannot select a cause"), "{refusal}");
-    }
 }

@@ -542,11 +542,11 @@ mod tests {
                 &Place::of_app("shop", "shop"),
             )
         };
-        assert!(matches!(check("0.6.0"), Some(Check::Ok(_))));
-        let Some(Check::Warn(text)) = check("0.7.0") else {
+        assert!(matches!(check("0.7.0"), Some(Check::Ok(_))));
+        let Some(Check::Warn(text)) = check("0.8.0") else {
             panic!("no warning")
         };
-        assert!(text.starts_with("agents of shop: 0.6.0 in"), "{text}");
+        assert!(text.starts_with("agents of shop: 0.7.0 in"), "{text}");
         assert!(
             text.contains(", run: kubectl rollout restart deployment/shop-web --namespace "),
             "{text}"

@@ -77,7 +77,7 @@ impl FailedPage {
         })
     }
 
-    /// Returns the link to the jobs of a cause. An agent of 0.6.0 cannot select them.
+    /// Returns the link to the jobs of a cause, if a pattern selects them.
     fn link_of_cause(&self, cause: &Cause) -> Option<String> {
         Some(failed_link(&JobSelector {
             pattern: Some(cause.pattern.clone()?),

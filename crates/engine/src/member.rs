@@ -20,11 +20,6 @@ pub struct Member {
     /// Hash of the pod's revision.
     #[serde(default)]
     pub revision: String,
-    /// Whether the agent sends heartbeats for its long calls.
-    ///
-    /// Until 0.8: a leader of 0.6.0 expects none without this field.
-    #[serde(rename = "shows_signs", default)]
-    pub sends_heartbeats: bool,
 }
 
 impl Member {

@@ -82,7 +82,7 @@ pub struct ClaimData {
     /// Number of earlier attempts whose pod or app has ended.
     #[serde(default, skip_serializing_if = "is_default")]
     pub interrupts: u32,
-    /// Whether the agent of the attempt sends heartbeats for it.
+    /// Whether the agent of the attempt sends heartbeats for it. Only a stored claim may lack it.
     #[serde(rename = "signs", default, skip_serializing_if = "is_default")]
     pub sends_heartbeats: bool,
     /// Name of the run that this one repairs. The app gets its key.
@@ -111,7 +111,7 @@ impl ClaimData {
             pod: member.pod.clone(),
             uid: member.uid.clone(),
             node: member.node.clone(),
-            sends_heartbeats: member.sends_heartbeats,
+            sends_heartbeats: true,
             ..Self::default()
         }
     }

@@ -7,7 +7,7 @@
 use semver::Version;
 
 /// Oldest agent that understands all that this version writes.
-pub const OLDEST_AGENT: Version = Version::new(0, 6, 0);
+pub const OLDEST_AGENT: Version = Version::new(0, 7, 0);
 
 /// Returns whether a reported version is below [`OLDEST_AGENT`]. A text that is no version proves nothing.
 #[must_use]
@@ -23,8 +23,8 @@ mod tests {
     fn only_a_version_below_the_last_release_is_unsupported() {
         for (version, expected) in [
             ("0.1.0", true),
-            ("0.5.12", true),
-            ("0.6.0", false),
+            ("0.6.12", true),
+            ("0.7.0", false),
             (env!("CARGO_PKG_VERSION"), false),
             ("0.10.0", false),
             ("1.0.0-rc.1", false),

@@ -121,7 +121,7 @@ impl Verdict {
         self.into()
     }
 
-    /// Returns the form for `/status`, the ledger and the resource. Release 0.6.0 and its CRD refuse other values.
+    /// Returns the form for `/status`, the ledger and the resource. The CRD refuses other values.
     #[must_use]
     pub fn reported(self) -> ReportedVerdict {
         match self {

@@ -1,6 +1,7 @@
-//! Reads the files that release 0.1.0-alpha.1 has stored (format 1). No other file of this crate knows that format.
+//! Reads the files that earlier releases have stored. No other file of this crate knows their forms.
 //!
-//! A resource has most of these former names too, so `crds/src/former.rs` uses the same table.
+//! Release 0.1.0-alpha.1 has stored format 1. A resource has most of its names too, so `crds/src/former.rs` uses the
+//! same table.
 
 use serde::de::Error as _;
 use serde_json::{Value, json};
@@ -139,11 +140,35 @@ pub fn is_format_1(json: &Value) -> bool {
     !json["app"][GENERATION.old].is_null() || !json[GENERATION.old].is_null()
 }
 
-/// Translates an `agent.json` or a `boot.json` of format 1. Other files stay as they are.
+/// List in which `leader.json` of 0.7.0 has the moves that copy a whole database.
+const DATABASE_COPIES: &str = "databaseCopies";
+
+/// Returns whether a file may have that list. The present types would read such a file, and ignore its open copies.
+pub(crate) fn has_database_copies(text: &str) -> bool {
+    text.contains(DATABASE_COPIES)
+}
+
+/// Appends that list to `moves`.
+fn merge_database_copies(file: &mut Value) -> serde_json::Result<()> {
+    let Some(fields) = file.as_object_mut() else {
+        return Ok(());
+    };
+    let Some(copies) = fields.remove(DATABASE_COPIES) else {
+        return Ok(());
+    };
+    let stored = fields.remove("moves").unwrap_or_else(|| json!([]));
+    let mut moves: Vec<Value> = serde_json::from_value(stored)?;
+    moves.extend(serde_json::from_value::<Vec<Value>>(copies)?);
+    fields.insert("moves".to_owned(), Value::Array(moves));
+    Ok(())
+}
+
+/// Translates a file of an earlier release. Other files stay as they are.
 ///
 /// # Errors
-/// An object has both names of a field.
+/// An object has both names of a field, or a list of moves is no list.
 pub fn upgrade_file(file: &mut Value) -> serde_json::Result<()> {
+    merge_database_copies(file)?;
     if !is_format_1(file) {
         return Ok(());
     }

@@ -8,8 +8,6 @@ use cabloy_model::{
     redis_client::RedisClient,
 };
 
-use crate::observed::{ObservedState, PollResult};
-
 /// Clients that the resource takes over.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct AdoptedClients {
@@ -36,15 +34,8 @@ impl AdoptedClients {
     }
 
     /// Returns whether no process has said yet if this client has used the connection that an edit leaves.
-    pub(crate) fn awaits_report(&self, client: &str, observed: &ObservedState) -> bool {
-        let is_open = self.earlier.contains_key(client) && self.states.get(client).is_none();
-        // Until 0.8: a pinned agent of 0.6.0 never reports.
-        let has_old_agent = observed
-            .reports
-            .values()
-            .filter_map(PollResult::status)
-            .any(|status| status.version == "0.6.0");
-        is_open && !has_old_agent
+    pub(crate) fn awaits_report(&self, client: &str) -> bool {
+        self.earlier.contains_key(client) && self.states.get(client).is_none()
     }
 
     /// Returns the part of `boot.json`.

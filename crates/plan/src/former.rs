@@ -1,18 +1,20 @@
 //! Reads what earlier releases have stored in workloads and `ConfigMaps`. No other file of this crate knows their forms.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::json::items_of;
 use cabloy_crds::{former::task_text, resource::schedule::StartupTask};
 use cabloy_model::{
-    files::agent_config::Startup,
+    files::agent_config::{AgentFile, Startup},
     former::is_format_1,
     names::BOOT_FILE,
-    object_names::CLAIMED_BY,
+    object_names::{CLAIMED_BY, CONTAINER_INPUTS},
     redis_client::{ClientEndpoint, Endpoint},
     redis_edit::RoleConnection,
+    task_id::TaskRevision,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
+use kube_core::ResourceExt as _;
 use serde_json::Value;
 
 /// Annotation of a pod template whose `preStop` hook was injected.
@@ -42,6 +44,16 @@ pub(crate) fn fixed_prefixes(
         })
         .map(|connection| connection.role)
         .collect()
+}
+
+/// Returns whether a boot `ConfigMap` was rendered for containers with this digest.
+///
+/// Releases up to 0.6.0 have stored no such digest. That counts as the same, so that the upgrade restarts no pod. The
+/// workload gets the new fields with its next restart.
+pub(crate) fn has_container_inputs(boot: &ConfigMap, digest: &str) -> bool {
+    boot.annotations()
+        .get(CONTAINER_INPUTS)
+        .is_none_or(|stored| stored == digest)
 }
 
 /// Returns the claim that an earlier release has written as an annotation of the workload.
@@ -89,6 +101,24 @@ pub(crate) fn task_texts(task: Option<&StartupTask>) -> serde_json::Result<Vec<S
     let mut texts = Vec::from_iter(task.map(task_text).transpose()?);
     texts.push(serde_json::to_string(&task)?);
     Ok(texts)
+}
+
+/// Returns the stored digests of each startup task, by its revisions.
+///
+/// A file of a release up to 0.6.0 names no resource, and has its digests in another field. Its digest of the tag
+/// `latest` covers the rollout too, so those of the current revisions are left out, and the caller computes them again.
+pub(crate) fn startup_digests(file: &AgentFile) -> BTreeMap<String, BTreeMap<String, String>> {
+    if file.resource.is_some() {
+        return file.operator_state.startup_digests.clone();
+    }
+
+    let mut digests = file.operator_state.startup_inputs.clone();
+    let current = file.revisions.values().filter(|pods| !pods.outdated);
+    for (task, text) in current.flat_map(|pods| &pods.startups) {
+        let of_task = digests.entry(task.clone()).or_default();
+        of_task.remove(TaskRevision::parse(text).code);
+    }
+    digests
 }
 
 /// Returns whether a stored task has these settings. The fields that earlier files lack are no edit.

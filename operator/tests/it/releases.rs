@@ -194,6 +194,15 @@ fn what_the_operator_of_a_release_has_stored_on_a_bad_day_opens_whole() {
     assert_bad_days_open::<Revision>("revision");
 }
 
+#[test]
+fn an_open_copy_of_a_database_that_0_7_0_has_stored_becomes_one_of_the_moves() {
+    let sample = Sample::of("0.7.0").json("bad-day.json", "home").unwrap();
+    let stored = &sample["leader.json with a database copy"];
+    let file: LeaderFile = format::read(&stored.to_string()).unwrap();
+    let moves = [&stored["moves"][0], &stored["databaseCopies"][0]];
+    assert_eq!(json!(file), json!({"format": 2, "moves": moves}));
+}
+
 /// Returns the hash of the revision that new pods get.
 fn current_revision(config_maps: &Value) -> String {
     let revisions = agent_file(config_maps)["revisions"].take();

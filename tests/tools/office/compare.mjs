@@ -46,7 +46,7 @@ async function agent(id, { redis, env, notifications, cause, path }) {
   for (let polls = 0; polls < 300 && !arrived.has(path) && !cause?.test(said); polls++) {
     await pause(200);
     const status = await fetch(`http://127.0.0.1:${id}/status`).then(answer => answer.json(), () => ({}));
-    said = JSON.stringify([status.problems, status.moreProblems]);
+    said = JSON.stringify([status.problems]);
   }
   child.kill('SIGKILL');
   return { works: arrived.has(path), said };

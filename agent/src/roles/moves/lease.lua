@@ -10,8 +10,6 @@ local is_mine = not holder or holder == agent
 if is_mine then
   redis.call('SET', KEYS[1], agent, 'PX', ARGV[2])
   redis.call('HINCRBY', KEYS[2], 'moved', ARGV[4])
-  -- Until 0.8: agents of 0.6.0 take the lease from a holder that is not the reporter.
-  redis.call('HSET', KEYS[2], 'reporter', agent)
   if report ~= '' then
     redis.call('HSET', KEYS[2], 'left', ARGV[5], 'report', report)
   end

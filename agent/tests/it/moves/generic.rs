@@ -4,9 +4,11 @@ use cabloy_model::problem::ProblemKind;
 use cabloy_model::redis_edit::RoleConnection;
 use cabloy_model::reports::agent_status::ConnectionTest;
 use cabloy_model::role_move::Doubt;
+use cabloy_testkit::{release::Release, require};
 
 use super::wrong_edits::install;
 use super::*;
+use crate::harness::Pod;
 
 fn set(server: &Redis, key: &str, value: &str) {
     let () = server.run(&["SET", key, value]);
@@ -119,6 +121,18 @@ async fn a_copy_continues_until_a_manifest_or_a_confirmation_proves_that_the_app
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_data() {
+    assert_copies_only_own_keys(|pod| pod).await;
+}
+
+/// Release 0.7.0 has written such a copy into a list of its own. Its agents must also understand one in `moves`.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn an_agent_of_the_last_release_copies_a_database_in_the_same_way() {
+    let old = require!(Release::last()).agent();
+    assert_copies_only_own_keys(|pod| pod.program(&old)).await;
+}
+
+async fn assert_copies_only_own_keys(with_program: impl FnOnce(Pod) -> Pod) {
     let world = database_copy();
     let mut app = App::start("vona", &world.old).await;
     app.tell(json!({"add": ["later", {"delay": 3_600_000}]}))
@@ -139,7 +153,7 @@ async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_da
     world.edit(false);
     edit_move(&world, "isFollowed", &json!(true));
     edit_move(&world, "otherPrefixes", &json!(["tag:", "cabloy:", ""]));
-    let agent = world.stage.agent("a").start();
+    let agent = with_program(world.stage.agent("a")).start();
     world.done(&agent).await;
     assert_eq!(keys(&world.new), own);
 }

@@ -234,7 +234,7 @@ fn only_an_app_with_the_same_server_database_and_login_needs_no_resource() {
 
 #[test]
 #[ignore = "e2e"]
-fn a_client_that_ignored_the_variables_of_the_last_release_stays_where_they_left_it() {
+fn a_client_that_ignored_the_variables_of_0_6_0_stays_where_they_left_it() {
     let (image, old, new) = (Redis::start(), Redis::start(), Redis::start());
     let over_old = json!({"ownOver": at(&old, 0)});
     let own_queue = json!({"queue": {"db": 3}});

@@ -2,7 +2,7 @@
 //! release only adds optional fields, kinds and values of enums, and never changes a serialized name.
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::Member;
 use crate::command_slots::CommandSlots;
@@ -85,6 +85,7 @@ impl Message {
 #[serde(rename_all = "camelCase")]
 pub struct Answer {
     /// The delegate.
+    #[serde(serialize_with = "announce_heartbeats")]
     pub member: Member,
     /// Time of the discovery.
     #[serde(rename = "roll")]
@@ -99,6 +100,22 @@ pub struct Answer {
     /// Room for commands, if its container has a memory limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command_slots: Option<CommandSlots>,
+}
+
+/// Until 0.9: without `shows_signs`, a leader of 0.7.0 expects no heartbeats, and misses silent runs.
+fn announce_heartbeats<S: Serializer>(member: &Member, serializer: S) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct Announced<'a> {
+        #[serde(flatten)]
+        member: &'a Member,
+        shows_signs: bool,
+    }
+
+    let announced = Announced {
+        member,
+        shows_signs: true,
+    };
+    announced.serialize(serializer)
 }
 
 /// Request to call the app. The delegate takes the target from its own file.
@@ -118,4 +135,26 @@ pub struct Start {
     /// Name of the run that this one repairs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repairs: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::runs::ClaimData;
+
+    #[test]
+    fn an_answer_has_the_form_of_0_7_0_and_its_claim_expects_heartbeats() {
+        let member = json!({
+            "process": "p", "pod": "web-1", "uid": "u", "workload": "web", "elect": true, "revision": "h",
+            "shows_signs": true,
+        });
+        let released = json!({"member": member, "roll": "2027-01-01T00:00:00Z", "ticket": 1, "isFailing": false});
+
+        let answer = Answer::deserialize(&released).unwrap();
+        assert_eq!(json!(answer), released);
+        let claim = ClaimData::new(&answer.member, answer.discovery_at, answer.discovery_at);
+        assert_eq!(json!(claim)["signs"], true);
+    }
 }

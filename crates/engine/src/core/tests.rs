@@ -77,7 +77,6 @@ impl Term {
                 workload: "web".to_owned(),
                 elect: true,
                 revision: "h".to_owned(),
-                sends_heartbeats: true,
             },
             token: 7,
             environment: RuntimeEnvironment::Pod("h".into()),

@@ -59,7 +59,7 @@ pub struct AgentFile {
     pub installation: Option<Installation>,
     /// Resource that the operator has built the file from.
     pub resource: Option<Resource>,
-    /// Token for which the port shows the app's texts. Without one, as from an operator of 0.6.0, it shows them to all.
+    /// Token for which the port shows the app's texts. Without one, as under `cabloy dev`, it shows them to all.
     pub agent_token: Option<AgentToken>,
     /// Connections that agents test.
     #[serde(rename = "unproved", default, skip_serializing_if = "is_default")]
@@ -149,9 +149,6 @@ pub struct LeaderFile {
     /// See [`AgentFile::moves`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<RoleMove>,
-    /// Until 0.8: the moves that copy a whole database. An agent of 0.6.0 would copy queues and the election too.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub database_copies: Vec<RoleMove>,
     /// See [`AgentFile::switchovers`]. The preload reads this field and `moves`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub switchovers: SwitchoverState,
@@ -194,15 +191,11 @@ impl AgentFile {
     /// Splits the configuration into the two files.
     #[must_use]
     pub fn split(mut self) -> (Self, LeaderFile) {
-        let (database_copies, moves) = std::mem::take(&mut self.moves)
-            .into_iter()
-            .partition(RoleMove::copies_database);
         let leader = LeaderFile {
             format: Format,
             operator_state: std::mem::take(&mut self.operator_state),
             ended: std::mem::take(&mut self.ended),
-            moves,
-            database_copies,
+            moves: std::mem::take(&mut self.moves),
             switchovers: std::mem::take(&mut self.switchovers),
         };
         (self, leader)
@@ -217,14 +210,13 @@ impl AgentFile {
             operator_state,
             ended,
             moves,
-            database_copies,
             switchovers,
         }: LeaderFile,
     ) -> Self {
         Self {
             operator_state,
             ended,
-            moves: [moves, database_copies].concat(),
+            moves,
             switchovers,
             ..self
         }
@@ -348,7 +340,7 @@ pub struct OperatorState {
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_digests: BTreeMap<String, BTreeMap<String, String>>,
     /// The same, as releases up to 0.6.0 store it. Their digest of `latest` covers the rollout too. The operator moves
-    /// these to `startup_digests`, so that such a release computes its own again after a rollback.
+    /// these to `startup_digests`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_inputs: BTreeMap<String, BTreeMap<String, String>>,
     /// For each startup task and revision of it, the `imageID` of each build that it stands for. Agents do not use them.
@@ -443,20 +435,6 @@ pub struct Queues {
     /// Whether the resource does not ask for the counts. Then it is no fault if Redis does not allow them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub optional: bool,
-    /// Until 0.8: retries that an operator of 0.6.0 has written.
-    #[serde(
-        default,
-        deserialize_with = "each_request",
-        skip_serializing_if = "is_default"
-    )]
-    pub retries: Vec<JobRequest>,
-    /// Until 0.8: removals that an operator of 0.6.0 has written.
-    #[serde(
-        default,
-        deserialize_with = "each_request",
-        skip_serializing_if = "is_default"
-    )]
-    pub removals: Vec<JobRequest>,
     /// Open requests for jobs. A field that narrows a request needs a new action: an agent that ignores the field would
     /// act on all jobs, but it skips an unknown action.
     #[serde(
@@ -471,11 +449,10 @@ pub struct Queues {
 impl Queues {
     /// Returns the open requests for jobs. Removals come last, because the others lose nothing.
     pub fn requests(&self) -> impl Iterator<Item = &JobRequest> {
-        let (removals, others): (Vec<_>, Vec<_>) =
-            [&self.retries, &self.removals, &self.job_requests]
-                .into_iter()
-                .flatten()
-                .partition(|request| request.action == JobAction::Remove);
+        let (removals, others): (Vec<_>, Vec<_>) = self
+            .job_requests
+            .iter()
+            .partition(|request| request.action == JobAction::Remove);
         others.into_iter().chain(removals)
     }
 }

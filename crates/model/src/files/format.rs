@@ -61,7 +61,12 @@ pub fn json(text: &str) -> serde_json::Result<Value> {
 /// The file is invalid, or has a newer format.
 pub fn read<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
     // Most files need no copy as a `Value`.
-    serde_json::from_str(text).or_else(|_| serde_json::from_value(json(text)?))
+    if !former::has_database_copies(text)
+        && let Ok(file) = serde_json::from_str(text)
+    {
+        return Ok(file);
+    }
+    serde_json::from_value(json(text)?)
 }
 
 #[cfg(test)]
@@ -86,6 +91,21 @@ mod tests {
     fn a_file_without_a_number_is_read_and_gets_one() {
         let file: LeaderFile = read("{}").unwrap();
         assert_eq!(serde_json::to_string(&file).unwrap(), r#"{"format":2}"#);
+    }
+
+    #[test]
+    fn the_database_copies_of_0_7_0_join_the_moves() {
+        for (stored, expected) in [
+            (r#"{"databaseCopies":[2]}"#, Some(r#"{"moves":[2]}"#)),
+            (
+                r#"{"moves":[1],"databaseCopies":[2]}"#,
+                Some(r#"{"moves":[1,2]}"#),
+            ),
+            (r#"{"moves":[1],"databaseCopies":2}"#, None),
+        ] {
+            let file = read::<Value>(stored).ok().map(|file| file.to_string());
+            assert_eq!(file.as_deref(), expected, "{stored}");
+        }
     }
 
     #[test]

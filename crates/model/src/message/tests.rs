@@ -156,8 +156,8 @@ fn a_sentence_without_usable_markup_is_wholly_the_apps() {
         let message = read(json!({"message": "500长", "markup": markup}));
         assert_eq!(message, Message::quote("500长"), "{markup}");
     }
-    let of_last_release = json!({"message": ERROR});
-    assert_eq!(json!(read(of_last_release.clone())), of_last_release);
+    let without_markup = json!({"message": ERROR});
+    assert_eq!(json!(read(without_markup.clone())), without_markup);
 }
 
 #[test]

@@ -37,7 +37,7 @@ pub struct Cause {
     pub error: ForeignText,
     /// Their number.
     pub jobs: u64,
-    /// Pattern that selects exactly them. An agent of 0.6.0 gives none.
+    /// Pattern that selects exactly them. Absent if it would be too long.
     #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
     pub pattern: Option<JobPattern>,
 }

@@ -1,49 +1,21 @@
-//! Until 0.8: the lists in which release 0.6.0 writes and reads the problems of `/status`.
+//! Until 0.9: agents of 0.7.0 write `RedisTestFailed` into a second list of `/status`. The operator must read it, or it
+//! would miss that the test of a Redis edit has failed in their pods.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::agent_problem::Problem;
 use super::lists::each_problem;
-use crate::problem::ProblemKind;
 
-/// Without these names, its operator would let edits of Redis pass untested, and warn of an outdated leader.
-const FEATURES: [&str; 14] = [
-    "cancel",
-    "dismiss",
-    "headers",
-    "history",
-    "jobs that have not failed, and the search of failed ones",
-    "mentions, environment and test messages",
-    "native schedules and failed jobs",
-    "notifications",
-    "onInterrupt",
-    "queues",
-    "repairs",
-    "runOn",
-    "the removal of jobs",
-    "unproved",
-];
-
-pub(super) fn serialize<S: Serializer>(all: &[Problem], serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn serialize<S: Serializer>(
+    problems: &[Problem],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     #[derive(Serialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Lists<'a> {
-        problems: Vec<&'a Problem>,
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        more_problems: Vec<&'a Problem>,
-        features: &'a [&'a str],
+    struct List<'a> {
+        problems: &'a [Problem],
     }
 
-    // In the first list, its operator would show the failed test of one pod as an error of the whole app.
-    let (more_problems, problems) = all
-        .iter()
-        .partition(|problem| problem.reason == ProblemKind::RedisTestFailed);
-    let lists = Lists {
-        problems,
-        more_problems,
-        features: &FEATURES,
-    };
-    lists.serialize(serializer)
+    List { problems }.serialize(serializer)
 }
 
 pub(super) fn deserialize<'de, D: Deserializer<'de>>(
@@ -68,18 +40,19 @@ mod tests {
 
     use crate::reports::agent_status::AgentStatus;
 
+    /// Release 0.7.0 has the same reader, so the last line also shows that it understands the one list.
     #[test]
-    fn both_lists_are_read_as_one_and_only_a_failed_test_is_written_to_the_second() {
-        let [down, stuck, test] = ["Unreachable", "QueueStuck", "RedisTestFailed"]
+    fn both_lists_are_read_and_one_is_written() {
+        let [down, test] = ["Unreachable", "RedisTestFailed"]
             .map(|reason| json!({"reason": reason, "message": ""}));
         let mut report = json!(AgentStatus::default());
         report["problems"] = json!([down]);
-        report["moreProblems"] = json!([stuck, test]);
+        report["moreProblems"] = json!([test]);
 
         let status: AgentStatus = serde_json::from_value(report).unwrap();
-        assert_eq!(json!(status.problems), json!([down, stuck, test]));
         let written = json!(status);
-        assert_eq!(written["problems"], json!([down, stuck]));
-        assert_eq!(written["moreProblems"], json!([test]));
+        assert_eq!(written["problems"], json!([down, test]));
+        assert_eq!(written.get("moreProblems"), None);
+        assert_eq!(status, serde_json::from_value(written).unwrap());
     }
 }

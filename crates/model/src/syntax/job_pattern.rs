@@ -1,8 +1,7 @@
 //! Text that selects failed jobs by their cause, as in `cabloy retry mails --all --match ETIMEDOUT`.
 //!
 //! A text also selects each longer error that contains it. So a row of causes has an id, and `cause:<id>` selects
-//! exactly its jobs. A text may follow the id, and then a job needs both. An agent of 0.6.0 searches the errors for the
-//! id too, and so it selects no job.
+//! exactly its jobs. A text may follow the id, and then a job needs both.
 //!
 //! The agent's port needs no password, and a search answers yes or no. So a pattern sees only what a list may show:
 //! the name of a job, and its error after the filter for secrets. It never sees the data.
@@ -72,12 +71,6 @@ impl JobPattern {
         let error = SearchedError::line(error);
         let rest = parts(text).try_fold(&*error, |rest, part| Some(rest.split_once(part)?.1));
         name == text || rest.is_some()
-    }
-
-    /// Returns whether it has the id of a cause.
-    #[must_use]
-    pub fn has_cause(&self) -> bool {
-        self.cause.is_some()
     }
 
     /// Returns the text to search for, without the id of a cause.

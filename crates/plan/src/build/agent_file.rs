@@ -21,8 +21,7 @@ use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
 use super::role_moves::RoleMoves;
 use super::secret_names::SecretNames;
 use super::startup_revisions::{
-    TaskInputs, finished_startups, is_withheld, succeeded_pod_startups, task_revisions,
-    with_block_keys,
+    TaskInputs, finished_startups, succeeded_pod_startups, task_revisions, with_block_keys,
 };
 use super::workload_problems::workload_problems;
 use super::workload_revisions::{first_seen, is_newest, owner, position};
@@ -307,9 +306,6 @@ fn revisions(
 
         let (startups, awaits_image) =
             task_revisions(validated, observed, task_inputs, revision, kept)?;
-        if awaits_image && before.is_none() && is_withheld(observed, revision) {
-            continue;
-        }
 
         let port = match kept {
             Some(kept) if follows_manifests(validated, observed) => {

@@ -128,7 +128,7 @@ pub(super) fn plan(
                 role_move.rolling |= is_generic && generic::has_outdated_pods(validated, observed);
             }
             if matches!(role_move.data, MovedData::Jobs { .. }) {
-                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE, observed);
+                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE);
             }
             if validated
                 .requests
@@ -144,9 +144,6 @@ pub(super) fn plan(
             }
         }
     }
-
-    // `leader.json` has them in this order.
-    open.sort_by_key(RoleMove::copies_database);
 
     let mut former = former_servers(validated, observed, &boots, &open, &ended);
     // A switchover has taken care of the keys of its roles.

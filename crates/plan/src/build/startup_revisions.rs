@@ -18,7 +18,6 @@ use cabloy_model::{
     syntax::digest::hex,
     task_id::TaskRevision,
 };
-use jiff::SignedDuration;
 
 pub(super) use self::inputs::TaskInputs;
 use self::inputs::{Known, commands_of, image_of};
@@ -32,9 +31,6 @@ use crate::{
 
 /// Maximum number of finished revisions that the file lists for each startup task.
 const MAX_FINISHED_REVISIONS: usize = 32;
-
-/// Age up to which a revision stays out of the file while its build is unknown. Agents wait 30 s for it.
-const MAX_WITHHELD: SignedDuration = SignedDuration::from_secs(15);
 
 /// Returns the revision of each task in one revision of a workload, and whether they may change with its build.
 ///
@@ -70,13 +66,6 @@ pub(super) fn task_revisions(
         startups.extend(text.map(|text| (task.name.clone(), text)));
     }
     Ok((startups, awaits_image))
-}
-
-/// Until 0.8: returns whether a revision whose build is unknown stays out of the file. Agents of 0.6.0 ignore
-/// [`Revision::awaits_image`], and would open their gate at once.
-pub(super) fn is_withheld(observed: &ObservedState, revision: &ObservedRevision) -> bool {
-    let age = revision.created.map(|at| observed.at.duration_since(at));
-    age.is_some_and(|age| age < MAX_WITHHELD)
 }
 
 /// Returns the startup tasks, each migration with its key. A request for a rerun changes that later.

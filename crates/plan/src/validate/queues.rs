@@ -106,8 +106,6 @@ fn locate(
         failed: history.failed.map(i32::unsigned_abs),
     });
     Ok(Some(agent_config::Queues {
-        retries: Vec::new(),
-        removals: Vec::new(),
         job_requests: Vec::new(),
         optional: spec.queues.is_none(),
         role: role.name.clone(),

@@ -1249,11 +1249,11 @@ fn agents_before_the_last_release_cause_one_warning_with_the_way_out() {
         (&manual, "old", format!("WithRollout, and run: {restart}")),
         (&json!({}), "new", "finish, which replaces it".to_owned()),
     ] {
-        let text = problems(spec, "0.5.0", boot);
-        assert!(text.starts_with("OutdatedLeader: pod a has agent 0.5.0"));
+        let text = problems(spec, "0.6.0", boot);
+        assert!(text.starts_with("OutdatedLeader: pod a has agent 0.6.0"));
         assert!(text.ends_with(&end), "{text}");
     }
-    assert!(problems(&json!({}), "0.6.0", "old").starts_with("UpdateAvailable"));
+    assert!(problems(&json!({}), "0.7.0", "old").starts_with("UpdateAvailable"));
 }
 
 #[test]

@@ -30,7 +30,10 @@ async fn no_public_name_of_the_last_release_is_gone() {
         if !missing.contains(&*name) {
             needless.push(name.clone());
         }
-        missing.retain(|other| *other != name && !other.starts_with(&format!("{name}.")));
+        let (fields, values) = (format!("{name}."), format!("{name} = "));
+        missing.retain(|other| {
+            *other != name && !other.starts_with(&fields) && !other.starts_with(&values)
+        });
     }
     assert!(
         missing.is_empty() && needless.is_empty(),

@@ -69,9 +69,10 @@
   <<: *follower
   pod: a
   app: {healthy: false, failure: BadAnswer}
-  problems: [&problem {reason: Unreachable, message: text, path: a}]
-  moreProblems: [{reason: RoleUnreachable, message: "text. Write redis: {}", path: a}, {<<: *problem, reason: RedisTestFailed}]
-  features: [history, queues]
+  problems:
+    - &problem {reason: Unreachable, message: text, path: a}
+    - {reason: RoleUnreachable, message: "text. Write redis: {}", path: a}
+    - {<<: *problem, reason: RedisTestFailed}
   receivers: [{name: a, type: Webhook, deliveredAt: *past, error: text}]
   election:
     standing: true

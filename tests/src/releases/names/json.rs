@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::Names;
 
 /// Fields whose values are names too.
-const ENUMS: [&str; 8] = [
-    "failure", "features", "kind", "overlap", "result", "state", "type", "verdict",
+const ENUMS: [&str; 7] = [
+    "failure", "kind", "overlap", "result", "state", "type", "verdict",
 ];
 
 /// Fields whose keys the user chooses.

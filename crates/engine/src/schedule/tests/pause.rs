@@ -84,7 +84,7 @@ fn to_be_cancelled_is_no_failure_that_pauses() {
 }
 
 #[test]
-fn fields_that_the_last_release_lacks_do_not_change_the_digest() {
+fn fields_that_0_6_0_lacks_do_not_change_the_digest() {
     let mut schedule = json!(cancel(pausing(), 1));
     schedule["description"] = json!("Sales of yesterday");
     schedule["target"]["http"]["headers"] = json!([{"name": "Host", "value": "shop"}]);

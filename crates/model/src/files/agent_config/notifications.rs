@@ -41,8 +41,7 @@ pub struct Receiver {
     /// Schedules that are reported to the receiver. Empty: all of them, and all other problems.
     #[serde(default, skip_serializing_if = "is_default")]
     pub schedules: Vec<String>,
-    /// Whether messages contain text of the app. It is always written, because a leader of 0.6.0 reads its absence
-    /// as true.
+    /// Whether messages contain text of the app.
     #[serde(default)]
     pub details: bool,
     /// People whom messages about problems mention.

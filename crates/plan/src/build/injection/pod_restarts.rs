@@ -8,7 +8,6 @@
 //! A new version of the operator therefore restarts no pods, even if it renders different fields.
 
 use cabloy_crds::resource::OnRedisChange;
-use cabloy_model::object_names::CONTAINER_INPUTS;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 
@@ -19,6 +18,7 @@ use super::{
 };
 use crate::{
     build::{BootConfig, former_secrets},
+    former,
     injected_fields::InjectedFields,
     observed::ObservedState,
     workload::LiveWorkload,
@@ -78,10 +78,8 @@ pub(super) fn decide(
 
     let rendered = target.config_map(boot);
     let is_up_to_date = live.boot() == Some(&rendered.name_any());
-    // Up to 0.6.0 there is no such digest, and the workload gets the new fields with its next restart.
-    let has_same_containers = current
-        .and_then(|map| map.annotations().get(CONTAINER_INPUTS))
-        .is_none_or(|digest| *digest == target.container_inputs());
+    let has_same_containers =
+        current.is_none_or(|map| former::has_container_inputs(map, &target.container_inputs()));
     let defers_change = if is_up_to_date || !has_same_other_settings || !has_same_containers {
         false
     } else if has_same_redis {

@@ -54,18 +54,9 @@ impl TaskInputs {
             return Self::default();
         };
         let mut inputs = Self {
-            digests: file.operator_state.startup_digests.clone(),
+            digests: former::startup_digests(file),
             builds: file.operator_state.startup_builds.clone(),
         };
-        // Up to 0.6.0, the digest of `latest` has covered the rollout.
-        if file.resource.is_none() {
-            inputs.digests = file.operator_state.startup_inputs.clone();
-            let current = file.revisions.values().filter(|pods| !pods.outdated);
-            for (task, text) in current.flat_map(|pods| &pods.startups) {
-                let digests = inputs.digests.entry(task.clone()).or_default();
-                digests.remove(TaskRevision::parse(text).code);
-            }
-        }
         inputs.add_described(file, validated, observed);
         inputs
     }

@@ -24,11 +24,10 @@ impl Planner<'_> {
             .unverified
             .iter()
             .any(|entry| entry.blocks == Blocks::Pods && !entry.withdrawn);
-        let awaits_report = open.clients.iter().any(|client| {
-            self.validated
-                .adopted
-                .awaits_report(&client.name, self.observed)
-        });
+        let awaits_report = open
+            .clients
+            .iter()
+            .any(|client| self.validated.adopted.awaits_report(&client.name));
         let may_copy = has_new_pod && in_the_way == 0 && !is_unverified && !awaits_report;
 
         match (&open.stage, reports.incarnation()) {

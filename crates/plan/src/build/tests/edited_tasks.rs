@@ -194,7 +194,7 @@ fn a_build_does_not_share_the_open_task_of_another() {
 }
 
 #[test]
-fn a_young_revision_without_a_build_stays_out_of_the_file_for_agents_of_0_6_0() {
+fn a_young_revision_without_a_build_is_in_the_file_at_once_and_awaits_it() {
     let mut app = App::with_command();
     app.deploy("shop:staging", "knex");
     app.pull("a");
@@ -202,12 +202,8 @@ fn a_young_revision_without_a_build_stays_out_of_the_file_for_agents_of_0_6_0() 
         created: Some(app.observed.at),
         ..revision("young", 2, "shop:staging")
     });
-    for (seconds, is_described) in [(14, false), (1, true)] {
-        app.observed.at += jiff::SignedDuration::from_secs(seconds);
-        let validated = sound(&json!({"startups": [app.task]}));
-        let file = agent_file(&build(&validated, &app.observed, &settings()).unwrap());
-        assert_eq!(file.revisions.contains_key("young"), is_described);
-    }
+    app.reconcile();
+    assert!(app.awaits_image());
 }
 
 #[test]

@@ -99,7 +99,6 @@ fn member(pod: PodId, process: u32, uid: &str, program: Program, revision: u64) 
         workload: program.workload().to_owned(),
         elect: true,
         revision: program.hash(revision),
-        sends_heartbeats: true,
     }
 }
 

@@ -257,7 +257,7 @@ fn the_lines_name_another_server_with_what_it_needs() {
 }
 
 #[test]
-fn writing_the_lines_for_pods_of_the_last_release_moves_nothing() {
+fn writing_the_lines_for_pods_of_0_6_0_moves_nothing() {
     let mut world = World::upgraded();
     world.edit_field(
         "/redis/roles",

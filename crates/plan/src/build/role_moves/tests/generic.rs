@@ -314,12 +314,12 @@ fn a_question_outlasts_the_silence_of_the_agents_and_ends_with_its_answer() {
 }
 
 #[test]
-fn a_shared_database_is_copied_once_and_no_agent_of_the_last_release_sees_that() {
+fn a_shared_database_is_copied_once_and_listed_with_the_other_moves() {
     let copy = json!({ "move": "Copy" });
     let roles = json!({ "carts": copy, "session": copy, "tags": { "keyPrefix": "tag:" } });
     let mut world = app(&json!({ "host": "a", "roles": roles }));
     world.edit_field("/redis/host", json!("b"));
-    let expected = ["tags +tag:", "carts + !tag: !bull: !cabloy:"];
+    let expected = ["carts + !tag: !bull: !cabloy:", "tags +tag:"];
     assert_eq!(world.moved_keys(), expected);
     assert_eq!(world.planned.former, []);
 
@@ -328,7 +328,7 @@ fn a_shared_database_is_copied_once_and_no_agent_of_the_last_release_sees_that()
         .as_ref()
         .unwrap()["leader.json"];
     let file: Value = serde_json::from_str(text).unwrap();
-    assert!(!file["moves"].to_string().contains("carts"), "{text}");
+    assert!(file["moves"].to_string().contains("carts"), "{text}");
     world.roll();
     world.reconcile();
     assert_eq!(world.moved_keys(), expected);
