@@ -63,7 +63,7 @@ e2e-unit: ## Runs all generated cases of the unit tests, and the unit tests of t
 FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
 # Tests that boot a real app or use the node run one at a time, so they take most of the time. Each landing runs only the
 # upgrade from the last release, one story of deploys, one of native work, and the main job on the node. These are the others.
-OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images|knex_app|nest_app|vona_project)::/) | test(/^apps::(adoption|backlog|guard|idle|moves|startups|takeover)::/) \
+OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images|knex_app|nest_app|vona_project)::/) | test(/^apps::(adoption|backlog|guard|idle|last_release|moves|startups|takeover)::/) \
 	| test(/^preload::(failover|locks|real_app|vona_app)::/) | test(the_example_for_egg) | test(mixed_releases)
 e2e-core: build build-release ## Runs the features that need no real app, chaos, the upgrade, and three stories with apps.
 	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS))'

@@ -500,8 +500,8 @@ spec:
               nativeSchedules:
                 description: |-
                   Protection of the schedules that the app itself declares. A rolling update of CabloyJS can delete them. `Guard`:
-                  agents watch them and restore them. `Ignore`: agents leave them alone. Default `Guard` for cabloy4 and vona, if
-                  pods have agents and the roles that hold the schedules have a server. `Off` is deprecated: write Ignore instead of Off.
+                  the preload keeps them in Redis, and agents watch them. `Ignore`: the framework writes them, and nothing watches
+                  them. Default `Guard` for cabloy4 and vona, if pods have agents and the roles that hold the schedules have a server. `Off` is deprecated: write Ignore instead of Off.
                 enum:
                 - Guard
                 - Ignore
@@ -1500,7 +1500,7 @@ spec:
                       type: boolean
                     takesOver:
                       description: |-
-                        Native schedule that this one replaces, as `<module>.<schedule>`. The leader removes the native one.
+                        Native schedule that this one replaces, as `<module>.<schedule>`. The native one then runs for no tenant.
                         Default: none.
                       maxLength: 128
                       nullable: true
@@ -2342,7 +2342,7 @@ spec:
                     - queue
                     type: object
                   putBack:
-                    description: Number of times that the guard restored a schedule.
+                    description: Number of times that the app added a schedule again that Redis had lost.
                     format: int64
                     type: integer
                   queues:

@@ -21,9 +21,12 @@ const NODE_OPTIONS = {
   current: process.env.NODE_OPTIONS || '',
 };
 
+/** What this process has done since its start. The agent adds it to its metrics. */
+const counts = { restoredSchedules: 0, removedSchedules: 0, removedFlags: 0 };
+
 /**
  * @typedef {object} DesiredState
- * @property {boolean} [watches] Whether the agent watches native work. Otherwise the app is left alone.
+ * @property {boolean} [watches] Whether the agent watches native work. Otherwise only `takenOver` applies.
  * @property {boolean} [ready] Whether the pod is ready.
  * @property {boolean} [outdated] Whether the workload has a newer revision.
  * @property {import('./schedule-rules.cjs').Release} [release] That of this pod.
@@ -69,7 +72,7 @@ class AgentLink {
   send() {
     if (!this.socket) this.connect();
     if (!this.socket) return;
-    const text = JSON.stringify({ ...this.report(), redis: require('./adoption.cjs').report });
+    const text = JSON.stringify({ ...this.report(), counts, redis: require('./adoption.cjs').report });
     if (text !== this.sent) this.socket.write(`${text}\n`);
     this.sent = text;
   }
@@ -107,4 +110,4 @@ function reportUnwatched(parts, cause) {
   linkOfUnwatched = linkOfUnwatched || new AgentLink(() => ({ started: true, ...reportMissing() }));
 }
 
-module.exports = { AgentLink, NODE_OPTIONS, reportUnwatched };
+module.exports = { AgentLink, NODE_OPTIONS, counts, reportUnwatched };

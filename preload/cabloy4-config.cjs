@@ -101,7 +101,7 @@ function hookEggCore(readBoot4, drain) {
       module.exports = function cabloyLoadStartups(loader) {
         load.apply(this, arguments);
         const boot = orExit(readBoot4);
-        if (boot) require('./cabloy4.cjs').hookStartups(loader.app, boot);
+        if (boot) require('./cabloy4.cjs').hookStartups(loader.app, boot, drain);
         if (boot && drain) attempt('startups', () => require('./cabloy4.cjs').watch(loader.app, drain, String(load)));
       };
     } else if (/egg-cluster[\\/]lib[\\/]master\.js$/.test(filename)) {

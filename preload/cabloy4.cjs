@@ -202,45 +202,49 @@ function watch(app, drain, source) {
 }
 
 /**
+ * @param {any} app
+ * @param {string} startup
+ * @param {string | undefined} subdomain Absent for a startup of the whole app.
+ * @returns {import('./debounce.cjs').Flags}
+ */
+function flagsOf({ meta, config }, startup, subdomain) {
+  /** @type {(prefix: string, use: (cache: any, key: string) => Promise<unknown>) => Promise<unknown>} */
+  const withCache = (prefix, use) =>
+    withContext(meta, subdomain, ctx => {
+      const instance = subdomain === undefined ? '' : `:${ctx.instance.id}`;
+      return use(ctx.cache.db.module('a-base'), `${prefix}:${startup}${instance}`);
+    });
+  const { debounce } = meta.startups[startup].config;
+  return {
+    ttl: () => (typeof debounce === 'number' ? debounce : config.queue.startup.debounce),
+    get: prefix => withCache(prefix, (cache, key) => cache.get(key)),
+    set: (prefix, value, ttl) => withCache(prefix, (cache, key) => cache.set(key, value, ttl)),
+    remove: prefix => withCache(prefix, (cache, key) => cache.remove(key)),
+  };
+}
+
+/**
  * Hooks the lock under which a startup with `debounce` runs.
  * @param {any} app
  * @param {{guardsStartups: boolean}} boot
+ * @param {{startups?: Startups}} [drain] Only a worker process has one, and with it a link to the agent.
  */
-function hookStartups(app, { guardsStartups }) {
+function hookStartups(app, { guardsStartups }, drain = {}) {
   if (!guardsStartups) return;
   patch(
     'startups with debounce',
     () => app.meta.util,
     'lock',
-    (lock, args, util) => {
+    (lock, args) => {
       const [options] = args;
-      const [, kind, key] = /^(startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
-      const startup = key && app.meta.startups && app.meta.startups[key];
-      if (!startup) return lock();
-      /** @type {(use: (flags: any, name: string) => Promise<unknown>) => Promise<unknown>} */
-      const withFlags = use =>
-        util.executeBean({
-          subdomain: options.subdomain,
-          beanModule: 'a-base',
-          fn: (/** @type {any} */ { ctx }) => {
-            const instance = kind === 'instanceStartup' ? `:${ctx.instance.id}` : '';
-            return use(ctx.cache.db.module('a-base'), `startupDebounce:${key}${instance}`);
-          },
-        });
-      const { debounce } = startup.config;
-      const fn = () => {
-        recordLock(key, options.subdomain);
-        return runUnlessSucceeded(
-          app,
-          key,
-          {
-            ttl: () => (typeof debounce === 'number' ? debounce : app.config.queue.startup.debounce),
-            get: () => withFlags((flags, name) => flags.get(name)),
-            set: (value, ttl) => withFlags((flags, name) => flags.set(name, value, ttl)),
-            remove: () => withFlags((flags, name) => flags.remove(name)),
-          },
-          () => options.fn(),
-        );
+      const [, startup] = /^(?:startup|instanceStartup)\.(.+)$/.exec(options.resource) || [];
+      if (!startup || !app.meta.startups || !app.meta.startups[startup]) return lock();
+      const fn = async () => {
+        recordLock(startup, options.subdomain);
+        const link = drain.startups && drain.startups.link;
+        if (link) await link.firstState();
+        const flags = flagsOf(app, startup, options.subdomain);
+        return runUnlessSucceeded({ app, startup, flags, desired: link ? link.desired : {} }, () => options.fn());
       };
       args[0] = Object.assign({}, options, { fn });
       return lock();

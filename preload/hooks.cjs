@@ -12,13 +12,13 @@ const TESTED = 'Vona 5.0.280 and CabloyJS 4.30.12';
 /** The guarantee that depends on each part. The names of the parts are in the reports to the agent. */
 const LOSSES = {
   startups: 'a failed startup does not keep its pod unready',
-  'startups with debounce': 'a failed startup with debounce is not repeated',
+  'startups with debounce': 'a failed startup with debounce is not repeated, and a quick deploy can skip one',
   migrations: 'a new pod can skip its migrations if an old one has just started',
   tenants: 'tenants are not started before their first request',
-  ticks: 'native schedules cannot be suspended',
+  ticks: 'native schedules cannot be suspended, and one that is taken over runs until its pods restart',
   'skipped ticks': 'a skipped tick counts as done',
   'foreign ticks': 'a pod loses the ticks of schedules that only other pods have',
-  'lost schedules': 'a pod that is not ready writes schedules, and those that Redis has lost are not added again',
+  'lost schedules': 'a pod that is not ready writes schedules, and those that a deploy or Redis loses stay lost',
   'held jobs': 'a pod that is not ready takes jobs',
   'jobs at shutdown': 'a deploy cuts off running jobs',
   'requests at shutdown': 'a deploy cuts off running requests',

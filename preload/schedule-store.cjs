@@ -19,6 +19,13 @@ return holder`;
 
 const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
 
+/** Counts a restored schedule in the log that `agent/src/native/schedules/store.rs` reads, and lists the last ten. */
+const LOG_RESTORE = `local log = cjson.decode(redis.call('HGET', KEYS[1], 'journal') or '{"put_back":0,"last":[]}')
+log.put_back = log.put_back + 1
+table.insert(log.last, 1, cjson.decode(ARGV[1]))
+log.last[11] = nil
+redis.call('HSET', KEYS[1], 'journal', cjson.encode(log))`;
+
 /** @typedef {import('./schedule-rules.cjs').Release} Release */
 
 /**
@@ -193,6 +200,13 @@ class ScheduleStore {
     // The timetable has no tick left before its end.
     if (schedule.repeat.endDate) return false;
     throw new Error('BullMQ adds no job for its repeat options');
+  }
+
+  /** @param {Stored} stored A schedule that Redis had lost, and that this process has added again. */
+  async logRestore({ queue, key }) {
+    const next = await this.redis.zscore(queue.toKey('repeat'), key);
+    const entry = { queue: queue.name, key, at: new Date(), next: new Date(Number(next)) };
+    await this.redis.eval(LOG_RESTORE, 1, `${this.prefix}guard`, JSON.stringify(entry));
   }
 
   /**

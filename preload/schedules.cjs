@@ -7,6 +7,7 @@
 
 const { AsyncResource } = require('async_hooks');
 const crypto = require('crypto');
+const { counts } = require('./agent.cjs');
 const { isPodDraining } = require('./drain.cjs');
 const { attempt, log, messageOf, missing } = require('./hooks.cjs');
 const { CONFIRM_MS, nextStep } = require('./schedule-rules.cjs');
@@ -81,7 +82,7 @@ function isStuck(tenant, errors) {
 }
 
 /**
- * Returns its time, if one is needed.
+ * Returns when to compare this tenant again, or `undefined` if nothing is open.
  * @type {(tenant: Tenant, errors: Errors, newErrors: number) => number | undefined}
  */
 function nextComparison(tenant, errors, newErrors) {
@@ -200,6 +201,7 @@ class Schedules {
     }
     const restoredAt = Math.max(...this.restored.values());
     return {
+      // Until 0.9: without this field, an agent of 0.7.0 lets its leader restore schedules too.
       writesSchedules: true,
       schedules: this.declared && this.declared.map(({ name }) => name),
       scheduleDigests: this.digests,
@@ -455,6 +457,8 @@ class Schedules {
       if (hasNextJob && step === 'restore') {
         log(`${describe(name, tenant)} was missing in Redis, and is added again`);
         this.restored.set(name, Date.now());
+        counts.restoredSchedules += 1;
+        await store.logRestore(of(tenant)).catch(error => log(`warning: the status will not count that: ${error}`));
       }
     }
     const run = async () => {

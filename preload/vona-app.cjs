@@ -196,19 +196,20 @@ const debounceOf = (app, startup) => app.bean.onion.startup.onionsNormal[startup
  * @param {any} runner Vona's service for startups.
  * @param {string} startup
  * @param {string | undefined} tenant
- * @returns {import('./debounce.cjs').Flag}
+ * @returns {import('./debounce.cjs').Flags}
  */
-function flagOf(runner, startup, tenant) {
+function flagsOf(runner, startup, tenant) {
   const flags = () => runner.scope.cacheRedis.startupDebounce;
-  const key = () => `startupDebounce:${startup}${tenant === undefined ? '' : `:${runner.ctx.instance.id}`}`;
+  /** @type {(prefix: string) => string} */
+  const key = prefix => `${prefix}:${startup}${tenant === undefined ? '' : `:${runner.ctx.instance.id}`}`;
   return {
     ttl() {
       const debounce = debounceOf(runner.app, startup);
       return typeof debounce === 'number' ? debounce : runner.scope.config.startup.debounce;
     },
-    get: () => flags().peek(key()),
-    set: (value, ttl) => flags().set(value, key(), { ttl }),
-    remove: () => flags().del(key()),
+    get: prefix => flags().peek(key(prefix)),
+    set: (prefix, value, ttl) => flags().set(value, key(prefix), { ttl }),
+    remove: prefix => flags().del(key(prefix)),
   };
 }
 
@@ -230,11 +231,14 @@ function watch(app, isUp) {
       return startups.ofStartup(startup, tenant, () => track({ startup, tenant, debounce }, run));
     });
   }
-  patch('startups with debounce', methodsOf('startup'), '_runStartupLock', (run, [{ name }, instanceName], runner) => {
+  patch('startups with debounce', methodsOf('startup'), '_runStartupLock', async (run, args, runner) => {
+    const [{ name }, instanceName] = args;
     const tenant = instanceName === null ? undefined : instanceName;
     recordLock(name, tenant);
-    const isGuarded = startups.link.desired.watches || startups.link.awaitsState();
-    return isGuarded ? runUnlessSucceeded(app, name, flagOf(runner, name, tenant), run) : run();
+    await startups.link.firstState();
+    const { desired } = startups.link;
+    if (!desired.watches) return run();
+    return runUnlessSucceeded({ app, startup: name, flags: flagsOf(runner, name, tenant), desired }, run);
   });
   return startups;
 }

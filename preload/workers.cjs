@@ -2,6 +2,7 @@
 'use strict';
 
 const os = require('os');
+const { counts } = require('./agent.cjs');
 const { redisOf, requeue } = require('./bullmq.cjs');
 const { attempt, log, missing, onNew, patch } = require('./hooks.cjs');
 const { rolloutRunStep, tickStep } = require('./schedule-rules.cjs');
@@ -28,6 +29,9 @@ const isTick = job => job.id.startsWith('repeat:');
 /** @type {(desired: import('./agent.cjs').DesiredState, job: any, schedule: string) => boolean} */
 const isSuspended = ({ suspended = [] }, job, schedule) =>
   isTick(job) && suspended.some(name => name === 'app/*' || name === `app/${schedule}`);
+
+/** @type {(desired: import('./agent.cjs').DesiredState, job: any, schedule: string) => boolean} */
+const isTakenOver = ({ takenOver = [] }, job, schedule) => isTick(job) && takenOver.includes(schedule);
 
 /** @type {(job: any) => boolean} Whether it is the run that a rollout adds for a schedule with `immediately`. */
 function isRolloutRun(job) {
@@ -77,23 +81,48 @@ async function announce(job) {
 }
 
 /**
+ * Prepares a job of a schedule for the framework. Resolves to false if the framework would delete the schedule instead.
+ * @type {(adapter: import('./startups.cjs').Adapter, job: any, schedule: string) => Promise<boolean>}
+ */
+async function accept(adapter, job, schedule) {
+  if (missing.has('skipped ticks')) return true;
+  return adapter.accept(job).catch(error => {
+    log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
+    return true;
+  });
+}
+
+/**
+ * Handles a tick of a schedule that the resource has taken over. A pod from before the takeover would run it. Later
+ * pods have the schedule disabled in their configuration, so their framework deletes it.
+ * @param {import('./startups.cjs').Adapter} adapter
+ * @param {any} job
+ * @param {string} schedule
+ * @param {() => Promise<unknown>} run
+ */
+async function skipOrRetire(adapter, job, schedule, run) {
+  if (await accept(adapter, job, schedule)) return 'cabloy:suspended';
+  await run();
+  if (job.opts.repeat && adapter.retire) await adapter.retire(job);
+  counts.removedSchedules += 1;
+  return 'cabloy:retired';
+}
+
+/**
  * Runs a job. The agent reads a result that begins with `cabloy:`; the frameworks store none for a schedule.
  * @param {import('./startups.cjs').Startups} startups
  * @param {any} job
  * @param {() => Promise<unknown>} run
  */
 async function runJob({ adapter, link }, job, run) {
-  const { watches, outdated } = link.desired;
-  const schedule = watches && attempt('ticks', () => adapter.scheduleOf(job));
+  const { watches, outdated, takenOver = [] } = link.desired;
+  const schedule = (watches || takenOver.length > 0) && attempt('ticks', () => adapter.scheduleOf(job));
   if (!schedule) return run();
+  if (isTakenOver(link.desired, job, schedule)) return skipOrRetire(adapter, job, schedule, run);
+  if (!watches) return run();
   if (isSuspended(link.desired, job, schedule)) return 'cabloy:suspended';
   if (job.opts.repeat && (await isDuplicate(job, schedule))) return 'cabloy:duplicate';
-  const isAccepted =
-    missing.has('skipped ticks') ||
-    (await adapter.accept(job).catch(error => {
-      log(`warning: the app may skip a tick of ${schedule} unnoticed: ${error}`);
-      return true;
-    }));
+  const isAccepted = await accept(adapter, job, schedule);
   // Old code lets the framework delete a schedule only if it knows that no pod declares it.
   const foreign = foreignTicks.get(job.id);
   if (!isAccepted && outdated && !(foreign && foreign.step === 'retire')) return 'cabloy:skipped';

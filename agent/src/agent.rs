@@ -212,16 +212,15 @@ impl Agent {
         }
 
         // The app's own schedules and queues
-        tasks.spawn_duty(native::guard::Guard::new(&pod), &native.guard);
-        tasks.spawn_duty(native::takeover::Remover::new(&pod), &native.takeover);
+        tasks.spawn_duty(native::watch::ScheduleWatch::new(&pod), &native.schedules);
         tasks.spawn_duty(
             native::queues::QueueWatch::new(&pod, &native.queue_cache),
             &native.queues,
         );
-        let (reply_sender, replies) = watch::channel(native::guard::heartbeat::Reply::default());
+        let (reply_sender, replies) = watch::channel(native::heartbeat::Reply::default());
         tasks.spawn_graceful(
             "heartbeat",
-            native::guard::heartbeat::send_heartbeats(pod.clone(), reply_sender, end.clone()),
+            native::heartbeat::send_heartbeats(pod.clone(), reply_sender, end.clone()),
         );
         if let Some(dir) = state_dir {
             tasks.spawn("commands", commands.serve());

@@ -38,10 +38,9 @@ const RESET_AFTER: SignedDuration = SignedDuration::from_hours(24);
 /// Work without which the app still serves and its schedules still run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum OptionalTask {
-    /// Guards and watches native schedules.
-    Guard,
-    /// Removes native schedules that are taken over.
-    Takeover,
+    /// Watches native schedules.
+    #[value(name = "guard")]
+    Watch,
     /// Finds other installations with the same keys.
     Keyspaces,
     /// Counts, retries and removes jobs.
@@ -54,7 +53,7 @@ pub enum OptionalTask {
     History,
     /// Tests an edit of Redis.
     ConnectionTests,
-    /// Tells the guard that this pod runs, and the state of its app.
+    /// Tells the leader that this pod runs, and the state of its app.
     Heartbeat,
     /// Reads the tenants that the leader has found, for the app's processes.
     #[value(name = "pod-notes")]
@@ -74,8 +73,7 @@ impl OptionalTask {
 
     fn name_and_work(self) -> (&'static str, &'static str) {
         match self {
-            Self::Guard => ("guard", "guard or watch native schedules"),
-            Self::Takeover => ("takeover", "remove native schedules that are taken over"),
+            Self::Watch => ("guard", "watch native schedules"),
             Self::Keyspaces => ("keyspaces", "search for other installations"),
             Self::Queues => ("queues", "count, retry or remove jobs"),
             Self::RedisLoad => ("redis-load", "measure the load of Redis"),
@@ -304,8 +302,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let crashed = CircuitBreakers::load(Some(dir.path()), None);
         crashed.run(OptionalTask::History, async {}).await;
-        let first = crashed.start(OptionalTask::Guard).await;
-        let _second = crashed.start(OptionalTask::Guard).await;
+        let first = crashed.start(OptionalTask::Watch).await;
+        let _second = crashed.start(OptionalTask::Watch).await;
         drop(first);
 
         let next = CircuitBreakers::load(Some(dir.path()), None);
@@ -316,7 +314,7 @@ mod tests {
             .collect();
         assert_eq!(paused, ["guard"]);
         let started = Instant::now();
-        next.run(OptionalTask::Guard, async {}).await;
+        next.run(OptionalTask::Watch, async {}).await;
         assert_eq!(started.elapsed(), PAUSES[0]);
         assert_eq!(next.problems(), []);
     }

@@ -60,7 +60,7 @@ pub(crate) fn counted_queues() -> usize {
     reply_bytes() / 2_048
 }
 
-/// Returns the memory that the guard may use for native schedules.
+/// Returns the memory that the leader may use for native schedules.
 pub(crate) fn guard_bytes() -> usize {
     *MEMORY / 8 * 5
 }

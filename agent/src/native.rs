@@ -1,18 +1,17 @@
-//! Protects and reports the schedules and queues that the app itself declares, which BullMQ runs without the agent.
+//! Reports the schedules and queues that the app itself declares, which BullMQ runs without the agent.
 //!
-//! The app adds and deletes its schedules when it starts, so a rolling update can lose them, and nobody sees whether
-//! they fail.
+//! The agent only watches them. The preload in the app's processes writes the schedules and the flags of startups, and
+//! skips ticks, because only it knows the app's code.
 //!
-//! * [`guard`] restores them during rollouts, and `results` watches their runs. Both read the [`schedules`] in Redis.
-//! * `pod_reports` tells the leader the state of the app in all pods, and `releases` tells all pods who declares what.
-//! * `suspensions_and_tenants` tells the app's processes what to suspend, start and restore. The agent itself stops no
-//!   native tick: the preload does, in `preload/workers.cjs`.
-//! * [`takeover`] replaces a native schedule by a schedule of the resource.
+//! * [`watch`] polls the [`schedules`] in Redis, and `results` gives their runs a state and a history.
+//! * With each [`heartbeat`], `pod_reports` tells the leader the state of the app in a pod, and `releases` tells all
+//!   pods who declares what.
+//! * `suspensions_and_tenants` tells the app's processes which ticks to skip, and which tenants to start.
 //! * `queues` counts, retries and removes the jobs of all queues.
 //!
 //! All of them reach Redis through `role_client`.
 
-pub mod guard;
+pub mod heartbeat;
 mod pod_reports;
 pub mod queues;
 mod releases;
@@ -22,21 +21,20 @@ mod schedule_error;
 pub mod schedules;
 mod stored_json;
 pub(crate) mod suspensions_and_tenants;
-pub mod takeover;
+pub mod watch;
 
 use std::sync::Arc;
 
 use cabloy_model::reports::queue_report::QueueCounts;
 
-use self::guard::GuardOutput;
 use self::queues::{QueueCache, QueueOutput};
+use self::watch::WatchOutput;
 use crate::pod::duty::LastReport;
 
 /// Latest results of the tasks of this module.
 #[derive(Debug, Default)]
 pub(crate) struct Native {
-    pub guard: LastReport<GuardOutput>,
-    pub takeover: LastReport<()>,
+    pub schedules: LastReport<WatchOutput>,
     pub queues: LastReport<QueueOutput>,
     /// Counts for `/queues`, which followers serve too.
     pub queue_cache: QueueCache,

@@ -58,7 +58,6 @@ const MEMORY_LIMIT: f64 = 67.1;
 const FAILED: &str = "a page of failed jobs, ms";
 const OPEN: &str = "a page of open jobs, ms";
 const POLL: &str = "one poll of the guard, ms";
-const ROLLOUT_POLL: &str = "one poll of the guard during a rollout, ms";
 const ALL: &str = "the page of all queues, ms";
 const ALL_BUSY: &str = "the same after a new event in each queue, ms";
 const BOARD: &str = "the same page of bull-board, ms";
@@ -116,7 +115,6 @@ fn add_goals(section: &mut Section) {
         (FAILED, "a page of failed jobs takes less than 2,000 ms"),
         (OPEN, "a page of open jobs takes less than 2,000 ms"),
         (POLL, "a poll of the guard takes less than 2,000 ms"),
-        (ROLLOUT_POLL, "so does one during a rollout"),
     ] {
         let reason = "each step takes a round trip for 500 tenants".to_owned();
         section.below(goal, section.median(what, &worst), 2_000.0, reason);
@@ -168,10 +166,6 @@ async fn measure(settings: &Settings, section: &mut Section, case: Case) -> anyh
     })
     .await?;
     let agent = shop.pod(&pod)?.agent()?;
-    // The first revision of an app counts as a rollout for some seconds.
-    for poll in polls(agent) {
-        section.record(ROLLOUT_POLL, label, poll);
-    }
 
     let address = agent.address();
     let rows = QUEUES.len() * case.tenants as usize;

@@ -293,13 +293,13 @@ pub struct SecretKeyRef {
 }
 
 /// Protection of the schedules that the app itself declares. A rolling update of CabloyJS can delete them. `Guard`:
-/// agents watch them and restore them. `Ignore`: agents leave them alone. Default `Guard` for cabloy4 and vona, if
-/// pods have agents and the roles that hold the schedules have a server.
+/// the preload keeps them in Redis, and agents watch them. `Ignore`: the framework writes them, and nothing watches
+/// them. Default `Guard` for cabloy4 and vona, if pods have agents and the roles that hold the schedules have a server.
 #[derive(JsonSchema, Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NativeSchedules {
-    /// Agents restore schedules that a rolling update deletes.
+    /// No rolling update deletes a schedule, and agents report the results.
     Guard,
-    /// Agents leave them alone.
+    /// The framework writes them, as without the operator.
     Ignore,
 }
 

@@ -25,6 +25,7 @@ mod backlog;
 mod deploys;
 mod guard;
 mod idle;
+mod last_release;
 mod moves;
 mod native_work;
 mod private_names;
@@ -79,7 +80,7 @@ async fn until_report(
     shop.until(&health.words(), report).await
 }
 
-/// Waits until the guard sees pods of only one revision. Before that, it restores a schedule sooner than the app.
+/// Waits until the guard sees pods of only one revision.
 async fn until_rolled_out(shop: &mut Shop) -> Result<()> {
     shop.until("the guard to see the end of the rollout", |shop| {
         let guard = shop.leader()?.guard.as_ref()?;

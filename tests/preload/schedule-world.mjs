@@ -16,6 +16,7 @@ export class World {
   errors = new Map();
   /** Each write and each extra run, as `<tenant>/<name> <timetable or now>`. */
   writes = [];
+  restoreLog = [];
   commands = 0;
   keys = new Map();
   /** Last heartbeat by pod. */
@@ -45,7 +46,9 @@ export class World {
       time: () => [this.now / 1000, 0],
       hget: (key, field) => this.keys.get(key + field),
       hset: (key, field, value) => this.keys.set(key + field, value),
+      zscore: () => '1',
       eval: (_script, _count, key, id, ms) => {
+        if (key.endsWith(':guard')) return this.restoreLog.push(JSON.parse(id));
         const held = this.keys.get(key);
         if (held?.until > this.now && held.id !== id) return held.id;
         this.keys.set(key, { id, until: this.now + (ms ?? 0) });

@@ -68,6 +68,7 @@ test('a lost schedule returns, and is reported', async () => {
   world.stored.clear();
   await world.pass(60);
   assert.deepEqual([world.writes.length, loop.report().restored], [2, ['bill']]);
+  assert.deepEqual(world.restoreLog.map(({ key }) => key), ['/bill']);
 });
 
 test('an outdated pod with the same schedules does not keep a lost one from returning', async () => {

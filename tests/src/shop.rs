@@ -67,6 +67,8 @@ pub struct Shop<A> {
     pub secrets: BTreeMap<String, String>,
     /// Program of the agent in new pods.
     pub agent_program: PathBuf,
+    /// Folder with the preload of another release, for new pods.
+    pub other_preload: Option<PathBuf>,
     /// Filter of the agent's log in new pods, if it is not the default.
     pub agent_log: Option<&'static str>,
     /// Duties of the leader that run five rounds a second in new pods.
@@ -106,6 +108,7 @@ impl<A: App> Shop<A> {
             settings: Settings::default(),
             secrets: BTreeMap::new(),
             agent_program: process::program("cabloy-agent")?,
+            other_preload: None,
             agent_log: None,
             quick_duties: &[],
             events: Vec::new(),

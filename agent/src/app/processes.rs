@@ -69,7 +69,7 @@ pub(crate) struct DesiredState {
     pub suspended: BTreeSet<String>,
     pub tenants: BTreeSet<String>,
     pub optional_startups: Vec<String>,
-    /// Native schedules that the leader removes, so that no process adds them again.
+    /// Native schedules that schedules of the resource replace. No process runs their ticks, or adds them again.
     pub taken_over: BTreeSet<String>,
 }
 
@@ -97,6 +97,7 @@ pub(crate) struct ProcessReport {
     /// Names of those schedules.
     pub restored: BTreeSet<ForeignText>,
     pub missing_schedules: Vec<MissingSchedule>,
+    counts: Counts,
     /// Whether the preload writes the schedules when the pod is ready.
     writes_schedules: bool,
     /// Names of all schedules of the app, if the preload writes them.
@@ -109,6 +110,32 @@ pub(crate) struct ProcessReport {
     queues: Vec<String>,
     node_options: Option<NodeOptions>,
     redis: Option<ClientsReport>,
+}
+
+/// What a process has done since its start.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Counts {
+    pub restored_schedules: u64,
+    /// Schedules that it has deleted, because they are taken over.
+    pub removed_schedules: u64,
+    pub removed_flags: u64,
+}
+
+impl Counts {
+    /// Adds what one process has done between two of its reports.
+    fn add_growth(&mut self, before: Self, after: Self) {
+        let add = |total: &mut u64, count: fn(Self) -> u64| {
+            *total = total.saturating_add(count(after).saturating_sub(count(before)));
+        };
+        add(&mut self.restored_schedules, |counts| {
+            counts.restored_schedules
+        });
+        add(&mut self.removed_schedules, |counts| {
+            counts.removed_schedules
+        });
+        add(&mut self.removed_flags, |counts| counts.removed_flags);
+    }
 }
 
 /// Schedule that Redis lacks, and that a process cannot add.
@@ -126,6 +153,8 @@ pub struct Processes {
     /// Whether the resource lets the agent act on their reports.
     pub(crate) are_watched: bool,
     pub(crate) reports: BTreeMap<u64, ProcessReport>,
+    /// Sum of the counts of all processes, also of those that have ended.
+    pub(crate) totals: Counts,
     /// Failures of the last process that ended. They count until a process has started.
     last_failures: BTreeSet<StartupFailure>,
     /// Last time until which a process is known to have been in a startup.
@@ -141,8 +170,8 @@ impl Processes {
         self.reports.values().any(|report| report.started)
     }
 
-    /// Returns whether the preload protects the schedules in a rollout, so that the guard need not. `None` until a
-    /// process has reported.
+    /// Returns whether the preload protects the schedules in a rollout. `None` until a process has reported.
+    /// Until 0.9: only a leader of 0.7.0 needs to know that.
     pub(crate) fn protect_schedules(&self) -> Option<bool> {
         let mut reports = self
             .reports
@@ -217,6 +246,8 @@ impl Processes {
     }
 
     pub(crate) fn record_report(&mut self, id: u64, report: ProcessReport) {
+        let before = self.reports.get(&id).map_or_default(|last| last.counts);
+        self.totals.add_growth(before, report.counts);
         match self.reports.insert(id, report) {
             None => self.changed_at = Some(Instant::now()),
             Some(last) if last.running.is_some() => self.startup_seen_at = Some(Timestamp::now()),

@@ -114,11 +114,6 @@ impl QueueFinder {
         self.pace.is_complete
     }
 
-    /// Returns whether the last poll has shown that no pod registers its queues.
-    pub(crate) fn lacks_registry(&self) -> bool {
-        self.is_complete() && !self.pace.has_registry
-    }
-
     /// Reads all keys again soon, because queues may appear that no pod registers.
     pub(crate) fn hurry(&mut self) {
         self.pace.hurry();

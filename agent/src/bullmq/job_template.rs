@@ -1,6 +1,6 @@
 //! Keeps the common part of a schedule's jobs in little memory.
 //!
-//! The guard holds a template for each schedule of each tenant. Those of one schedule differ only in the name of the
+//! The leader holds a template for each schedule of each tenant. Those of one schedule differ only in the name of the
 //! tenant, so they share their texts with a placeholder for it.
 
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ const PLACEHOLDER: &str = "\0";
 /// Texts of all templates that exist.
 static SHARED: Mutex<BTreeSet<Arc<Texts>>> = Mutex::new(BTreeSet::new());
 
-/// Common part of a schedule's jobs. It is enough to create the next job.
+/// Common part of a schedule's jobs. It is enough to create the job of a manual run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "Stored", into = "Stored")]
 pub struct JobTemplate {
@@ -37,7 +37,7 @@ struct Texts {
     options: Box<str>,
 }
 
-/// Template as the guard saves it in Redis.
+/// Template as the leader saves it in Redis.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     #[serde(rename = "ids")]

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde_json::{Map, Value};
 
 pub use super::job_template::JobTemplate;
-use crate::bullmq::version::{BullMqVersion, text_of};
+use crate::bullmq::version::BullMqVersion;
 
 /// Existing job of a schedule.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,24 +20,6 @@ pub struct ScheduleJob {
     pub key: String,
     /// Common part of the schedule's jobs.
     pub template: JobTemplate,
-    /// Number of the job, as `BullMQ` counts. Job 1 was added by the app. All others were added when a worker took the
-    /// previous job.
-    pub count: u64,
-}
-
-/// New job of a schedule.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Job {
-    /// ID of the job.
-    pub id: String,
-    /// Tick of the job, in milliseconds since the Unix epoch.
-    pub tick: i64,
-    /// Number of the job in its schedule, as `BullMQ` counts.
-    pub count: u64,
-    /// Options of the job as JSON.
-    pub options: String,
-    /// Time until the tick, in milliseconds.
-    pub delay: i64,
 }
 
 /// Splits the ID of a job into the prefix of its schedule and the tick: `repeat:x:17` into `repeat:x:` and 17.
@@ -67,11 +49,9 @@ impl ScheduleJob {
         let mut options: Map<String, Value> = serde_json::from_str(options?).ok()?;
         version.strip_job_options(&mut options);
         let repeat = options.get("repeat")?.as_object()?;
-        let count = repeat.get("count").and_then(Value::as_u64)?;
         let key = version.key(key?, repeat);
         Some(Self {
             key,
-            count,
             template: JobTemplate::new(id_prefix, &name, &data?, options),
         })
     }
@@ -109,89 +89,6 @@ impl JobTemplate {
         options
             .get("repeat")
             .is_some_and(|repeat| repeat.get("limit").is_some())
-    }
-
-    /// Returns whether the schedule still runs at `tick`.
-    fn runs_at(&self, tick: i64) -> bool {
-        let options = self.options();
-        let Some(repeat) = options.get("repeat") else {
-            return true;
-        };
-        let end = repeat
-            .get("endDate")
-            .and_then(parse_date)
-            .map(Timestamp::as_millisecond);
-        let count = repeat
-            .get("count")
-            .and_then(Value::as_u64)
-            .unwrap_or_default();
-        let limit = repeat.get("limit").and_then(Value::as_u64);
-        end.is_none_or(|end| tick <= end) && limit.is_none_or(|limit| count < limit)
-    }
-
-    /// Returns the fields of the hash that `BullMQ` 5 stores for the schedule itself. `BullMQ` 2 has no such hash.
-    #[must_use]
-    pub(crate) fn fields(&self, version: BullMqVersion, job: &Job) -> Vec<(&'static str, String)> {
-        if version != BullMqVersion::V5 {
-            return Vec::new();
-        }
-        let mut options = self.options();
-        let Some(repeat) = options.get("repeat").and_then(Value::as_object) else {
-            return Vec::new();
-        };
-
-        let mut fields = vec![("name", self.name()), ("ic", job.count.to_string())];
-        for field in ["tz", "limit", "pattern", "startDate", "endDate", "every"] {
-            fields.extend(repeat.get(field).map(|value| (field, text_of(value))));
-        }
-        let every = repeat
-            .get("every")
-            .and_then(Value::as_i64)
-            .filter(|every| *every > 0);
-        let offset = every.map_or(0, |every| job.tick.rem_euclid(every));
-        fields.push(("offset", offset.to_string()));
-
-        options.retain(|option, _| !matches!(option.as_str(), "repeat" | "repeatJobKey"));
-        if !options.is_empty() {
-            fields.push(("opts", Value::Object(options).to_string()));
-        }
-        let data = self.data();
-        if data != "{}" {
-            fields.push(("data", data));
-        }
-        fields
-    }
-
-    /// Returns the job of `tick`, created at `now`. Returns `None` if the schedule has ended.
-    #[must_use]
-    pub fn job(&self, version: BullMqVersion, tick: i64, now: i64) -> Option<Job> {
-        if !self.runs_at(tick) {
-            return None;
-        }
-        let id = format!("{}{tick}", self.id_prefix);
-        let delay = tick.saturating_sub(now).max(0);
-        let mut options = self.options();
-        let repeat = options.get_mut("repeat").and_then(Value::as_object_mut)?;
-        let count = repeat
-            .get("count")
-            .and_then(Value::as_u64)
-            .unwrap_or_default()
-            .saturating_add(1);
-        repeat.insert("count".into(), count.into());
-        let stores_tick = version.stores_previous_tick(repeat);
-        options.insert("jobId".into(), id.clone().into());
-        options.insert("delay".into(), delay.into());
-        options.insert("timestamp".into(), now.into());
-        if stores_tick {
-            options.insert("prevMillis".into(), tick.into());
-        }
-        Some(Job {
-            id,
-            tick,
-            count,
-            options: Value::Object(options).to_string(),
-            delay,
-        })
     }
 }
 
@@ -246,9 +143,9 @@ mod tests {
     }
 
     #[test]
-    fn the_next_job_is_as_bullmq_makes_it() {
+    fn the_next_tick_is_as_bullmq_computes_it() {
         let found = found(&json!({"every": 3000, "count": 1}));
-        assert_eq!((found.count, name_of(&found.key)), (1, ".fx-probe.tick"));
+        assert_eq!(name_of(&found.key), ".fx-probe.tick");
         let now = 1_764_086_401_234;
         let tick = 1_764_086_403_000;
         assert_eq!(found.template.next_after(now, None), Some(tick));
@@ -256,21 +153,6 @@ mod tests {
             found.template.next_after(tick, None),
             Some(tick + 3_000),
             "what is due now is taken by somebody else"
-        );
-        let job = found.template.job(BullMqVersion::V2, tick, now).unwrap();
-        assert_eq!(
-            (&*job.id, job.delay),
-            (
-                "repeat:ffabe797361174802ae80b8d82ec58c5:1764086403000",
-                1_766
-            )
-        );
-        assert_eq!(
-            serde_json::from_str::<Value>(&job.options).unwrap(),
-            json!({
-                "attempts": 0, "delay": 1766, "jobId": job.id, "prevMillis": tick, "repeat": {"every": 3000, "count": 2},
-                "timestamp": now,
-            })
         );
     }
 
@@ -312,29 +194,6 @@ mod tests {
             json!({"every": 1, "cron": "* * * * *", "count": 1}),
         ] {
             assert_eq!(of(unknown), None);
-        }
-    }
-
-    #[test]
-    fn finished_schedules_are_not_restored() {
-        let at = 1_764_086_403_000;
-        for (over, repeat) in [
-            (false, json!({"every": 3000, "count": 1, "limit": 2})),
-            (true, json!({"every": 3000, "count": 2, "limit": 2})),
-            (false, json!({"every": 3000, "count": 2, "endDate": at})),
-            (
-                true,
-                json!({"every": 3000, "count": 2, "endDate": "2025-11-25T15:00:00.000Z"}),
-            ),
-        ] {
-            assert_eq!(
-                found(&repeat)
-                    .template
-                    .job(BullMqVersion::V2, at, at - 1)
-                    .is_none(),
-                over,
-                "{repeat}"
-            );
         }
     }
 

@@ -1,7 +1,7 @@
 //! Major versions of `BullMQ`, and the differences in how they store schedules.
 //!
 //! `CabloyJS` 4 uses `BullMQ` 2, and Vona uses `BullMQ` 5. The agent gives a schedule a key of the same form in both,
-//! with its name and its timetable, so that the guard needs only one set of rules.
+//! with its name and its timetable, so that the watch needs only one set of rules.
 
 use cabloy_model::enums::Framework;
 use cabloy_model::framework_keys::{CABLOY4, DEFAULT_TENANT, NO_TENANT, VONA, split_tenant};
@@ -20,7 +20,7 @@ pub enum BullMqVersion {
 }
 
 impl BullMqVersion {
-    /// Returns the version that a framework uses. The guard supports only the frameworks of `CabloyJS`.
+    /// Returns the version that a framework uses. Only those of `CabloyJS` have native schedules.
     #[must_use]
     pub fn of(framework: Framework) -> Self {
         match framework {
@@ -83,16 +83,8 @@ impl BullMqVersion {
         }
     }
 
-    /// Returns the name of the jobs of a schedule `<module>.<schedule>`, without the prefix for the tenant.
-    #[must_use]
-    pub fn job_name(self, schedule: &str) -> String {
-        match (self, schedule.split_once('.')) {
-            (Self::V5, Some((module, name))) => format!("{module}.schedule.{name}"),
-            (Self::V5, None) | (Self::V2, _) => schedule.to_owned(),
-        }
-    }
-
-    /// Reverses [`Self::job_name`]. Returns `None` for a job that belongs to no module's schedule.
+    /// Returns `<module>.<schedule>` from the name of a job without its tenant. Returns `None` for a job that belongs
+    /// to no module's schedule.
     #[must_use]
     pub fn schedule_name(self, job_name: &str) -> Option<String> {
         self.is_schedule(job_name)
@@ -118,12 +110,6 @@ impl BullMqVersion {
         }
     }
 
-    /// Returns whether a job stores the previous tick.
-    #[must_use]
-    pub(crate) fn stores_previous_tick(self, repeat: &Map<String, Value>) -> bool {
-        self == Self::V2 || repeat.contains_key("pattern")
-    }
-
     /// Returns the command that lists the first schedules of a queue, with their keys and next ticks.
     #[must_use]
     pub fn list(self, repeat: &str, limit: usize) -> redis::Cmd {
@@ -138,17 +124,6 @@ impl BullMqVersion {
                     .arg(last);
                 eval
             }
-        }
-    }
-
-    /// Returns the script that adds a schedule with its next job.
-    #[must_use]
-    pub fn restore_script(self) -> &'static str {
-        match self {
-            Self::V2 => {
-                concat!(include_str!("put_back.lua"), include_str!("repeatable.lua"))
-            }
-            Self::V5 => concat!(include_str!("put_back.lua"), include_str!("scheduler.lua")),
         }
     }
 }
@@ -171,7 +146,7 @@ pub fn name_of(key: &str) -> &str {
 }
 
 /// Returns the text of a value in a Redis hash.
-pub(super) fn text_of(value: &Value) -> String {
+fn text_of(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)
@@ -201,58 +176,21 @@ mod tests {
 
     /// Uses the second job of a schedule that bullmq 5.74.1 stored.
     #[test]
-    fn the_next_job_of_a_scheduler_is_as_bullmq_makes_it() {
+    fn the_template_of_a_scheduler_has_nothing_of_a_single_job() {
         let found = found(&json!({
             "repeat": {"every": 2000, "count": 2}, "repeatJobKey": ".shop.schedule.tick", "timestamp": 1_795_818_460_959_i64,
             "jobId": "repeat:.shop.schedule.tick:1795818462919", "delay": 1960, "attempts": 0, "removeOnFail": 100,
         }));
-        assert_eq!(
-            (&*found.key, found.count),
-            (".shop.schedule.tick:::2000", 2)
-        );
+        assert_eq!(found.key, ".shop.schedule.tick:::2000");
         assert_eq!(
             BullMqVersion::V5.repeat_member(&found.key),
             ".shop.schedule.tick"
         );
-        let job = found
-            .template
-            .job(BullMqVersion::V5, 1_795_818_464_919, 1_795_818_463_000)
-            .unwrap();
         assert_eq!(
-            serde_json::from_str::<Value>(&job.options).unwrap(),
+            Value::Object(found.template.options()),
             json!({
-                "repeat": {"every": 2000, "count": 3}, "repeatJobKey": ".shop.schedule.tick", "jobId": job.id,
-                "timestamp": 1_795_818_463_000_i64, "delay": 1919, "removeOnFail": 100,
+                "repeat": {"every": 2000, "count": 2}, "repeatJobKey": ".shop.schedule.tick", "removeOnFail": 100,
             })
-        );
-        let fields = found.template.fields(BullMqVersion::V5, &job);
-        let fields: Vec<_> = fields
-            .iter()
-            .map(|(field, value)| (*field, value.as_str()))
-            .collect();
-        let name = ("name", ".shop.schedule.tick");
-        let options = ("opts", r#"{"removeOnFail":100}"#);
-        assert_eq!(
-            fields,
-            [
-                name,
-                ("ic", "3"),
-                ("every", "2000"),
-                ("offset", "919"),
-                options
-            ]
-        );
-    }
-
-    #[test]
-    fn jobs_are_named_by_their_beans() {
-        assert_eq!(
-            BullMqVersion::V2.job_name("shop-report.nightly"),
-            "shop-report.nightly"
-        );
-        assert_eq!(
-            BullMqVersion::V5.job_name("shop-report.nightly"),
-            "shop-report.schedule.nightly"
         );
     }
 
@@ -272,16 +210,6 @@ mod tests {
             assert_eq!(
                 found.key,
                 format!(".shop.schedule.tick:{times}"),
-                "{repeat}"
-            );
-            let job = found
-                .template
-                .job(BullMqVersion::V5, 1_795_818_464_919, 1_795_818_463_000)
-                .unwrap();
-            let options: Value = serde_json::from_str(&job.options).unwrap();
-            assert_eq!(
-                options.get("prevMillis").is_some(),
-                repeat.get("pattern").is_some(),
                 "{repeat}"
             );
         }

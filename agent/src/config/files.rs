@@ -29,7 +29,7 @@ pub use self::atomic_read::watched_folders;
 use self::atomic_read::{ConfigTexts, read_texts};
 pub(crate) use self::logins::Login;
 use self::master_sets::{ListedMasters, check_masters, master_sets, read_masters};
-use self::redis_server::{KeyPrefix, role_client};
+use self::redis_server::role_client;
 pub(crate) use self::redis_server::{ignored_database, read_server, without_secrets};
 use self::unusable_parts::Parts;
 pub(super) use self::unusable_parts::PartsCache;
@@ -213,19 +213,15 @@ pub(crate) fn concerns_agent_file(problem: &Problem) -> bool {
     kinds.contains(&problem.reason) && path.ends_with(AGENT_FILE)
 }
 
-/// Returns the roles that targets, the guard, takeovers and the counting of queues use.
+/// Returns the roles that targets, the watch of native schedules and the counting of queues use.
 fn used_roles(file: &AgentFile) -> BTreeSet<&str> {
     let targets = file
         .schedules
         .iter()
         .filter_map(|schedule| schedule.target.role());
-    let guard = file
-        .guard
-        .iter()
-        .flat_map(|guard| [guard.role.as_str(), guard.startups.role.as_str()]);
-    let takeover = file.takeover.iter().map(|takeover| takeover.role.as_str());
+    let guard = file.guard.iter().map(|guard| guard.role.as_str());
     let queues = file.queues.iter().map(|queues| queues.role.as_str());
-    targets.chain(guard).chain(takeover).chain(queues).collect()
+    targets.chain(guard).chain(queues).collect()
 }
 
 fn load_texts(
@@ -292,7 +288,7 @@ fn load_texts(
 
     let mut servers = BTreeMap::new();
     for role in used {
-        let client = role_client(role, roles.get(role), key_prefix_rule(&file, role));
+        let client = role_client(role, roles.get(role));
         match client.and_then(|client| app_redis.server(client, &role_file(role))) {
             Ok(server) => _ = servers.insert(role.to_owned(), server),
             Err(problem) => problems.push(problem),
@@ -331,14 +327,6 @@ fn keep_logins(app_redis: &AppRedis, roles: &RoleClients, sets: &[ListedMasters]
         clients.extend(of_role.iter().map(|client| (role.as_str(), client)));
     }
     app_redis.logins.keep(&clients);
-}
-
-/// Allows a key prefix if the guard uses the role only for startup flags. The configuration has their full keys.
-fn key_prefix_rule(file: &AgentFile, role: &str) -> KeyPrefix {
-    match &file.guard {
-        Some(guard) if guard.startups.role == role && guard.role != role => KeyPrefix::Allowed,
-        _ => KeyPrefix::Forbidden,
-    }
 }
 
 /// Returns [`LoadedConfig::hash`] and [`LoadedConfig::fingerprint`]. Only the latter covers `leader.json` and secrets.

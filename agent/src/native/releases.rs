@@ -45,16 +45,6 @@ impl Release {
             schedules,
         }
     }
-
-    /// Returns its member of the set `outdated`.
-    // Until 0.8: the preload of 0.6.0 reads that set before it adds a schedule.
-    pub(crate) fn outdated_member(&self) -> Option<String> {
-        if !self.outdated {
-            return None;
-        }
-        let names: Vec<_> = self.schedules.as_ref()?.keys().collect();
-        Some(serde_json::json!(names).to_string())
-    }
 }
 
 /// The releases that have ready pods.

@@ -43,7 +43,7 @@ pub(super) use self::wake_worker::WAKE_AFTER_MS;
 use self::wake_worker::wake_idle_worker;
 use super::pod_reports::{LossCause, PodReports};
 use super::releases::Releases;
-use super::schedules::state::{GuardState, QueueState, Revisions, Snapshot};
+use super::schedules::state::{QueueState, Snapshot, WatchState};
 use super::schedules::store::Keys;
 use crate::app::processes::ProcessReport;
 use crate::bullmq::version::tenant_of;
@@ -62,7 +62,7 @@ const MAX_SCHEDULES: usize = 500;
 /// Longest time from the loss of a schedule to the end of the warning about it, in milliseconds.
 const MAX_LOSS_AGE_MS: i64 = 7 * 60_000;
 
-/// Inputs from the current poll of the guard.
+/// Inputs from the current poll of the watch.
 pub(super) struct PollContext<'a> {
     pub file: &'a AgentFile,
     pub app_redis: &'a AppRedis,
@@ -71,10 +71,12 @@ pub(super) struct PollContext<'a> {
     pub requests: &'a NativeRequests,
     pub keys: &'a Keys,
     pub snapshot: &'a Snapshot,
-    pub state: &'a GuardState,
-    pub revisions: &'a Revisions,
+    pub state: &'a WatchState,
+    pub has_several_workloads: bool,
     /// Report of one process of the app in the leader's pod.
     pub process: Option<ProcessReport>,
+    /// Whether that app is healthy, although none of its processes has ever reported.
+    pub lacks_preload: bool,
     pub history: &'a HistoryLog,
     /// Fencing token of the term.
     pub token: u64,
@@ -131,7 +133,7 @@ pub(super) struct Results {
     pub problems: Vec<Problem>,
 }
 
-/// Reads the results of the schedules. If Redis refuses that, they are a problem, and the guard continues.
+/// Reads the results of the schedules. If Redis refuses that, they are a problem, and the watch continues.
 pub(super) async fn watch(
     slot: &mut Option<ResultWatch>,
     connection: &mut Connection,
@@ -236,10 +238,13 @@ impl ResultWatch {
         let (mut observations, finished) = self.read_queues(connection, context).await?;
 
         // A schedule that is taken over has its state in the ledger.
+        let mut problems = Vec::new();
         for schedule in &context.file.schedules {
             if let Some(native) = &schedule.takes_over {
                 let name = native_name(native);
-                observations.remove(&name);
+                if observations.remove(&name).is_some() {
+                    problems.extend(coverage::unskipped_ticks(context, native));
+                }
                 self.saved.records.remove(&name);
             }
         }
@@ -249,7 +254,7 @@ impl ResultWatch {
         self.record_finished_jobs(finished, &observations);
         let schedules = self.update_records(context, &observations, &pod_reports, now);
 
-        let mut problems = pod_reports.problems();
+        problems.extend(pod_reports.problems());
         if pod_reports.has_restored() {
             problems.push(pod_reports.restored(loss_cause(connection, context).await?));
         }
@@ -294,7 +299,7 @@ impl ResultWatch {
             },
         );
         while let Some((queue, active, next_jobs)) = reads.try_next().await? {
-            for (name, key) in queue.keys(context.revisions.newest.iter()) {
+            for (name, key) in queue.keys() {
                 let observed = observations.entry(name.clone()).or_default();
                 let next_job = next_jobs.get(key.as_str()).copied().unwrap_or_default();
                 queue.add_to(observed, (&name, key), next_job, active, snapshot.now);
@@ -344,9 +349,9 @@ impl ResultWatch {
             declared.extend(releases.names().into_iter().map(|name| native_name(name)));
             has_unknown_code = !running.iter().all(|hash| releases.has_revision(hash));
         }
-        let has_several_workloads = context.revisions.newest.len() > 1;
         observations.retain(|name, _| {
-            let may_still_run = has_several_workloads || self.saved.records.contains_key(name);
+            let may_still_run =
+                context.has_several_workloads || self.saved.records.contains_key(name);
             declared.contains(name) || (has_unknown_code && may_still_run)
         });
         self.saved

@@ -1,6 +1,6 @@
-//! Reasons why the guard or the takeover cannot work on the native schedules.
+//! Reasons why the leader cannot watch the native schedules.
 //!
-//! Their steps have only a connection, and return a [`QueueError`]. A person must also learn which server is meant, so
+//! The steps of a poll have only a connection, and return a [`QueueError`]. A person must also learn which server is meant, so
 //! the duty turns it into a [`ScheduleError`] for the log and for `/status`.
 
 use cabloy_model::problem::ProblemKind;
@@ -15,13 +15,6 @@ use crate::redis::error::{classify, reason};
 pub(super) enum ScheduleError {
     #[error(transparent)]
     Role(#[from] RoleError),
-    #[error("{key} of role {role} at {address} is a {found}, and no queue of BullMQ 2 to 5")]
-    NoQueue {
-        role: String,
-        address: String,
-        key: String,
-        found: String,
-    },
     #[error("{0} uses the same queues")]
     Shared(String),
     /// The schedules do not fit into the agent's memory.
@@ -35,7 +28,6 @@ impl ScheduleError {
         match self {
             Self::Role(RoleError::NoServer(_)) => "MissingFile",
             Self::Role(RoleError::Redis { error, .. }) => reason(error.kind),
-            Self::NoQueue { .. } => "NoQueue",
             Self::Shared(_) => ProblemKind::KeyspaceShared.as_str(),
             Self::TooLarge(_) => "TooLarge",
         }
@@ -47,11 +39,6 @@ pub(super) enum QueueError {
     Redis(RedisError),
     /// This other installation uses the same queues.
     Shared(String),
-    /// A key of a queue has another type than `BullMQ` gives it.
-    NoQueue {
-        key: String,
-        found: String,
-    },
 }
 
 impl QueueError {
@@ -62,12 +49,6 @@ impl QueueError {
             }
             Self::Redis(error) => client.error(&error).into(),
             Self::Shared(other) => ScheduleError::Shared(other),
-            Self::NoQueue { key, found } => ScheduleError::NoQueue {
-                role: client.role.to_owned(),
-                address: client.server.name.clone(),
-                key,
-                found,
-            },
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The native schedules in Redis, as the leader reads and remembers them. The guard and the results both need them.
+//! The native schedules in Redis, as the leader reads and remembers them. The watch and the results both need them.
 //!
 //! [`store`] reads and writes Redis, within a `memory_budget`. [`state`] is what a poll observes, and what stays between
 //! two polls. `saved_hash` writes only what has changed.

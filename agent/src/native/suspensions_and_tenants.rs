@@ -2,7 +2,7 @@
 //! start. It runs in each pod.
 //!
 //! BullMQ hands native ticks straight to the app's workers, so the agent cannot stop one. It only sends a
-//! [`DesiredState`], and **`preload/workers.cjs` skips the suspended ticks**. The pod's heartbeat then tells
+//! [`DesiredState`], and **`preload/workers.cjs` skips the ticks**. The pod's heartbeat then tells
 //! the leader that the pod has acknowledged the suspension.
 
 use std::path::PathBuf;
@@ -16,10 +16,10 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::guard::heartbeat::Reply;
+use super::heartbeat::Reply;
 use super::queues::TenantReader;
 use super::releases::Release;
-use crate::app::processes::{self, DesiredState};
+use crate::app::processes::{self, Counts, DesiredState};
 use crate::circuit_breaker::OptionalTask;
 use crate::pod::Pod;
 
@@ -41,7 +41,8 @@ pub(crate) async fn serve_processes(
             tokio::join!(
                 processes::serve(listener, &pod.processes, &desired),
                 follow_files(&pod, &desired, replies.clone()),
-                follow_redis(&pod, &desired, &replies)
+                follow_redis(&pod, &desired, &replies),
+                update_metrics(&pod)
             );
         }
         Err(error) => tracing::warn!(%error, "the app's processes cannot report their startups"),
@@ -152,6 +153,25 @@ async fn follow_redis(pod: &Pod, desired: &DesiredStateSender, replies: &watch::
             if let Some(names) = read.await {
                 update(desired, |desired| desired.tenants = names);
             }
+        }
+    }
+}
+
+/// Keeps the pod's counters equal to what its processes have reported.
+async fn update_metrics(pod: &Pod) {
+    let mut processes = pod.processes.subscribe();
+    while processes.changed().await.is_ok() {
+        let Counts {
+            restored_schedules,
+            removed_schedules,
+            removed_flags,
+        } = processes.borrow().totals;
+        for (counter, total) in [
+            (&pod.metrics.native_restored, restored_schedules),
+            (&pod.metrics.native_removed, removed_schedules),
+            (&pod.metrics.startup_flags_removed, removed_flags),
+        ] {
+            counter.inc_by(total.saturating_sub(counter.get()));
         }
     }
 }

@@ -44,12 +44,11 @@ impl Overview {
     /// Returns the problems of the leader's duties.
     pub(super) fn duty_problems(&self) -> Vec<Problem> {
         [
-            self.native.guard.get().problems,
+            self.native.schedules.get().problems,
             self.roles.keyspaces.get().problems,
             self.notifications.get().problems,
             self.native.queues.get().problems,
             self.roles.redis_load.get().problems,
-            self.native.takeover.get().problems,
         ]
         .concat()
     }
@@ -71,7 +70,7 @@ impl Overview {
         let now = self.pod.time();
         let native = self
             .native
-            .guard
+            .schedules
             .get()
             .output
             .schedules(now)

@@ -34,7 +34,7 @@ impl Overview {
             .pod
             .elector()
             .map(|elector| self.election_status(&elector));
-        let guard = self.native.guard.get().output;
+        let guard = self.native.schedules.get().output;
         let queues = self.native.queues.get().output;
         let (schedules, schedule_problems) = self.schedules();
 

@@ -77,7 +77,7 @@ pub struct Metrics {
     pub transitions: Counter,
     /// Restored native schedules.
     pub native_restored: Counter,
-    /// Native schedules that were taken over, and removed because a pod had added them again.
+    /// Native schedules that the app removed, because they are taken over.
     pub native_removed: Counter,
     /// Removed old jobs of native schedules.
     pub native_trimmed: Counter,
@@ -129,7 +129,7 @@ impl Default for Metrics {
             ),
             native_restored: all.add(
                 "native_schedules_put_back",
-                "Native schedules that the guard restored",
+                "Native schedules that Redis had lost, and that the app in this pod added again",
             ),
             native_removed: all.add(
                 "native_schedules_removed",

@@ -83,7 +83,7 @@ async fn pauses_after_a_crash(task: OptionalTask) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_that_the_guard_has_crashed_leads_and_drains_without_it() {
-    pauses_after_a_crash(OptionalTask::Guard).await;
+    pauses_after_a_crash(OptionalTask::Watch).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,5 @@
 //! Tests of everyday Redis operations: failover behind a stable address, high latency, and full memory.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
@@ -8,8 +7,6 @@ use crate::election_harness::{
     Agent, LOCK, LONG, SOON, TTL, Terms, at, leader, masters, servers, start, start_with,
 };
 use crate::harness::{Stage, schedule};
-use cabloy_agent::bullmq::version::BullMqVersion;
-use cabloy_agent::native::takeover::NativeSchedules;
 use cabloy_agent::redis::role_connections::RoleConnections;
 use cabloy_agent::{
     election::{ErrorKind, Masters, Term},
@@ -18,7 +15,6 @@ use cabloy_agent::{
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::redis_client::{Endpoint, HostPort};
 use cabloy_model::reports::agent_status::AgentStatus;
-use cabloy_testkit::port::free_port;
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::{Builder, Redis, Version};
 use cabloy_testkit::{require, wait};
@@ -599,66 +595,4 @@ async fn two_names_of_one_server_are_not_two_masters() {
         "{errors:?}"
     );
     assert!(!agents[0].leads());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn startup_flags_are_found_among_many_keys_of_a_slow_redis() {
-    let stage = Stage::new(1);
-    let server = Redis::start();
-    let fill = "for i = 1, 100000 do redis.call('SET', 'key:' .. i, i) end";
-    let _: Option<i64> = server.run(&["EVAL", fill, "0"]);
-    let flag = "worker_shop:startupDebounce:shop:once";
-    let () = server.run(&["SET", flag, "true"]);
-    let proxy = Proxy::start(server.addr(), Duration::from_millis(60)).await;
-    let client = json!({"host": "127.0.0.1", "port": proxy.addr().port(), "db": 0});
-    stage.files.role("default", &client);
-    stage.files.edit(|file| {
-        file["app"]["framework"] = json!("vona");
-        file["revisions"] = json!({"new": {}});
-        file["guard"] = json!({
-            "role": "default", "prefix": "bull_shop:queue", "queue": "||a-schedule.queue.schedule",
-            "startups": {"role": "default", "keys": "worker_shop:startupDebounce:*"},
-        });
-    });
-    let agent = stage.agent_beside("shop-web-new-x2x4z", free_port().unwrap());
-    let _agent = agent.revision("new").start();
-    wait::until("the flag to go", SOON, async || {
-        server.run::<i64>(&["EXISTS", flag]) == 0
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "e2e"]
-async fn native_schedules_are_taken_over_among_many_keys() {
-    const TENANTS: u64 = 20;
-    let server = Redis::start();
-    // One poll searches less than half of them.
-    let fill = "for i = 1, 50000 do redis.call('SET', ARGV[1] .. i, i) end";
-    for prefix in 0..10 {
-        let prefix = format!("{prefix}:");
-        let _: Option<i64> = server.run(&["EVAL", fill, "0", &prefix]);
-    }
-    for tenant in 0..TENANTS {
-        let key = |name: &str| format!("bull_shop:queue:t{tenant}||a-base||schedule:{name}");
-        let native = format!("t{tenant}.shop.nightly::::3600000");
-        let _: i64 = server.run(&["HSET", &key("meta"), "version", "bullmq:2.4.0"]);
-        let _: i64 = server.run(&["ZADD", &key("repeat"), "1", &native]);
-    }
-    let place =
-        json!({"role": "queue", "prefix": "bull_shop:queue", "queue": "||a-base||schedule"});
-    let place = serde_json::from_value(place).unwrap();
-    let mut schedules = NativeSchedules::new(&place, BullMqVersion::V2);
-    let roles = RoleConnections::default();
-    let master = &masters([&server])[0];
-    let mut connection = wait::until("a connection", SOON, async || {
-        roles.connection("queue", master).await
-    })
-    .await;
-    let natives = BTreeSet::from(["shop.nightly"]);
-    let mut removed = 0;
-    for _ in 0..5 {
-        removed += schedules.remove(&mut connection, &natives).await.unwrap();
-    }
-    assert_eq!(removed, TENANTS);
 }

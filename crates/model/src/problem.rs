@@ -800,8 +800,8 @@ problems! {
         ///
         /// Enable or configure that tenant in the app.
         InstanceLocked: Warning, App, Leader, WorkAtRisk, None;
-        /// The native schedules are not guarded. The guard cannot use the queues in Redis, an older resource uses
-        /// them too, or the native schedules exceed the guard's memory.
+        /// The leader cannot watch the native schedules. It cannot use the queues in Redis, an older resource uses
+        /// them too, or the native schedules exceed the agent's memory.
         ///
         /// If `app.name` is wrong, delete the resource, and apply it again with the right one.
         /// If the message says "too large", raise the agent's memory. Otherwise correct the
@@ -834,12 +834,17 @@ problems! {
         /// Fix the error in the message, such as invalid repeat options or a missing permission in Redis. See
         /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule` and `docs/reference/redis-acl.md`.
         ScheduleMissing: Warning, Schedules, Leader, WorkAtRisk, None;
-        /// A native schedule was taken over but cannot be removed, so both run.
+        /// A native schedule was taken over, but nothing stops it, so both schedules run. Only the preload can stop a
+        /// native schedule.
         ///
-        /// Check the permissions of the Redis user. If `app.name` is wrong, delete the resource,
-        /// and apply it again with the right one. See
-        /// `docs/guides/native-schedules.md#take-one-over` and `docs/reference/redis-acl.md`.
+        /// Make sure that the app gets our `NODE_OPTIONS`, or disable the native schedule in the app. See
+        /// `docs/guides/native-schedules.md#take-one-over`.
         NotTakenOver: Warning, Schedules, Leader, WorkAtRisk, None;
+        /// A takeover stops a native schedule for all tenants, but the new schedule does not run for some of them.
+        ///
+        /// Give the schedule a `bean` target and `tenants: All`. If your route or command serves all tenants itself,
+        /// or if these tenants need no runs, do nothing. See `docs/guides/native-schedules.md#take-one-over`.
+        TakeoverPartial: Hint, Schedules, Leader, None, None, [Caution];
     }
     // Only `cabloy` finds these, so no condition shows them.
     ;

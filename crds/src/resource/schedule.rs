@@ -108,7 +108,7 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "tenants_schema")]
     pub tenants: Option<Value>,
-    /// Native schedule that this one replaces, as `<module>.<schedule>`. The leader removes the native one.
+    /// Native schedule that this one replaces, as `<module>.<schedule>`. The native one then runs for no tenant.
     /// Default: none.
     #[schemars(length(max = 128))]
     #[x_kube(

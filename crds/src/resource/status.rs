@@ -123,7 +123,7 @@ pub struct NativeSchedulesStatus {
     pub queues: i64,
     /// Number of native schedules.
     pub schedules: i64,
-    /// Number of times that the guard restored a schedule.
+    /// Number of times that the app added a schedule again that Redis had lost.
     #[serde(rename = "putBack")]
     pub restored: i64,
     /// Schedule that was restored last.
@@ -135,7 +135,7 @@ pub struct NativeSchedulesStatus {
     pub last_restored: Option<RestoredScheduleStatus>,
 }
 
-/// Native schedule that the guard restored.
+/// Native schedule that Redis had lost, and that the app added again.
 #[derive(JsonSchema, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoredScheduleStatus {

@@ -141,7 +141,7 @@ pub fn release_event(reference: &WorkloadRef, removed: &Removed, cause: &str) ->
     }
 }
 
-/// Returns the note of an Event if the guard has restored schedules since the last status.
+/// Returns the note of an Event if the app has restored schedules since the last status.
 #[must_use]
 pub fn restored_schedules_note(
     before: Option<&CabloyClusterStatus>,
@@ -159,8 +159,8 @@ pub fn restored_schedules_note(
         queue, key, next, ..
     } = after.last_restored.as_ref()?;
     Some(format!(
-        "old pods deleted native schedules, and the guard restored them, {count} times: last \
-         {key} of queue {queue}, whose next tick is {next}"
+        "the app has added lost native schedules again, {count} times: last {key} \
+         of queue {queue}, whose next tick is {next}"
     ))
 }
 

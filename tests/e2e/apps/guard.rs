@@ -1,4 +1,4 @@
-//! Native schedules in pods whose framework writes them itself. Without the guard they are lost, and with it they stay.
+//! Native schedules and startups in deploys. Without the guard they are lost, and with it they stay.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,6 +25,7 @@ stories! {
     without_the_guard_a_rolling_update_loses_schedules: nightly_cabloy4, nightly_vona;
     no_schedule_or_startup_is_lost_in_quick_replacements: nightly_cabloy4, vona;
     without_the_guard_a_quick_replacement_loses_both: nightly_cabloy4, nightly_vona;
+    a_new_revision_of_a_workload_runs_a_debounced_startup_once: cabloy4, vona;
 }
 
 /// In the middle of each update, the old app starts again and tries to restore the old state.
@@ -47,13 +48,11 @@ async fn no_schedule_is_lost_in_rolling_updates(framework: Framework) -> Result<
     });
     let shop = &mut Shop::apply(app.with_known_tenants(), &spec)?;
     let mut old = start(shop, 1).await?;
-    // Vona deletes each schedule before it adds it. The guard learns those of the old release only from a later poll.
     until_all_run_twice(shop, 1).await?;
     for number in 2..2 + rounds() {
         until_rolled_out(shop).await?;
         let new = start(shop, number).await?;
-        delete_until_restored(shop, &format!("r{number}a")).await?;
-        restart(shop, &old).await?;
+        restart(shop, &old, 2).await?;
         shop.terminate(&old).await?;
         until_all_run_twice(shop, number).await?;
         until_rolled_out(shop).await?;
@@ -61,9 +60,6 @@ async fn no_schedule_is_lost_in_rolling_updates(framework: Framework) -> Result<
         shop.app.check_no_job_ran_twice()?;
         old = new;
     }
-    let agent = shop.pod(&old)?.agent()?;
-    let restored = agent.metric("cabloy_agent_native_schedules_put_back_total");
-    restored.await.parse::<f64>()?;
     Ok(())
 }
 
@@ -75,7 +71,7 @@ async fn without_the_guard_a_rolling_update_loses_schedules(framework: Framework
     let has_lost = |shop: &Shop| !wanted(shop, 2).is_subset(&shop.app.stored_schedules());
     shop.until_within(soon(shop), "a schedule to be lost", has_lost)
         .await?;
-    restart(shop, &old).await?;
+    restart(shop, &old, 2).await?;
     shop.terminate(&old).await?;
     assert!(has_lost(shop), "{:?}", shop.app.stored_schedules());
     if framework == Framework::Vona {
@@ -124,6 +120,46 @@ async fn without_the_guard_a_quick_replacement_loses_both(framework: Framework) 
     Ok(())
 }
 
+/// No flag expires in this story, so only a pod that removes it runs the startups.
+async fn a_new_revision_of_a_workload_runs_a_debounced_startup_once(
+    framework: Framework,
+) -> Result<()> {
+    let project = Project {
+        debounce_ms: 600_000,
+        ..Project::default()
+    };
+    let app = RealApp::new(framework, project).await?;
+    let shop = &mut Shop::apply(
+        app,
+        &json!({"workloads": [{"name": "web"}, {"name": "worker"}]}),
+    )?;
+    shop.deploy(&Release::new("1"));
+    let old = shop.add_ready_pod("web").await?;
+    until_started(shop, &old, 1).await?;
+    let worker = shop.add_ready_pod("worker").await?;
+    until_started(shop, &worker, 1).await?;
+    restart(shop, &old, 2).await?;
+
+    shop.deploy_to("web", &Release::new("2"))?;
+    let new = shop.add_ready_pod("web").await?;
+    until_started(shop, &new, 1).await?;
+    restart(shop, &old, 3).await?;
+    restart(shop, &worker, 2).await?;
+    restart(shop, &new, 2).await?;
+    for pod in [&old, &worker, &new] {
+        assert_eq!(debounced_startups(shop, pod), [1, 1], "{pod}");
+    }
+
+    let removed = async |pod: &str| {
+        let agent = shop.pod(pod).unwrap().agent().unwrap();
+        let count = agent.metric("cabloy_agent_startup_flags_removed_total");
+        count.await.parse::<u64>().unwrap()
+    };
+    assert_eq!(removed(&old).await, 0);
+    assert!(removed(&new).await >= 2);
+    Ok(())
+}
+
 async fn apply(framework: Framework, native_schedules: &str, debounce_ms: u64) -> Result<Shop> {
     let project = Project {
         debounce_ms,
@@ -160,50 +196,23 @@ async fn start(shop: &mut Shop, number: u64) -> Result<String> {
         schedules[name] = json!({"every": every, "queue": queue.unwrap_or("a-schedule:schedule")});
     }
     let release = Release::new(&number.to_string()).schedules(&schedules);
-    // The guard learns a schedule from its first job, which Vona runs at once. It cannot restore one whose job is gone.
-    shop.deploy(&release.without_link_to_agent().keeping_finished_jobs());
+    shop.deploy(&release);
     let pod = shop.add_ready_pod("web").await?;
     until_started(shop, &pod, 1).await?;
     Ok(pod)
 }
 
-async fn restart(shop: &mut Shop, pod: &str) -> Result<()> {
+/// Restarts the app of a pod, and waits until it has started so many `times`.
+async fn restart(shop: &mut Shop, pod: &str, times: usize) -> Result<()> {
     shop.signal_app(pod)?;
     shop.restart_app(pod).await?;
-    until_started(shop, pod, 2).await
+    until_started(shop, pod, times).await
 }
 
-/// Vona listens before the startups of its tenants have written the schedules. The guard knows only the time of a write,
-/// so it would take a late one for that of the next release.
+/// Vona listens before the startups of its tenants have run.
 async fn until_started(shop: &mut Shop, pod: &str, times: usize) -> Result<()> {
     shop.until("the last startup of each tenant and process", |shop| {
         shop.app.count("prepared", pod) >= times * shop.app.tenants_in_all_workers()
-    })
-    .await
-}
-
-/// Deletes a schedule of the new release, as old pods do, until the guard has restored one.
-async fn delete_until_restored(shop: &mut Shop, name: &str) -> Result<()> {
-    // Either agent may lead.
-    let restored = |shop: &Shop| {
-        shop.agents()
-            .filter_map(|agent| agent.guard.as_ref())
-            .map(|guard| guard.restored)
-            .max()
-            .unwrap_or_default()
-    };
-    let before = restored(shop);
-    shop.until("a deleted schedule to be restored", |shop| {
-        if restored(shop) > before {
-            return true;
-        }
-        let (redis, key) = (&shop.app.redis, shop.app.repeat_key(""));
-        let members: Vec<String> = redis.run(&["ZRANGE", &key, "0", "-1"]);
-        for member in members.iter().filter(|member| member.contains(name)) {
-            let _: u32 = redis.run(&["ZREM", &key, member]);
-            let _: u32 = redis.run(&["DEL", &format!("{key}:{member}")]);
-        }
-        false
     })
     .await
 }

@@ -53,7 +53,7 @@ async fn apply(framework: Framework, native_schedules: &str) -> Result<Shop> {
     let app = RealApp::new(framework, project).await?;
     let mut shop = Shop::apply(app, &json!({"nativeSchedules": native_schedules}))?;
     let release = Release::new("1").schedules(&json!({"tick": {"every": 2_000}}));
-    shop.deploy(&release.without_link_to_agent());
+    shop.deploy(&release);
     Ok(shop)
 }
 
@@ -129,13 +129,6 @@ async fn fail_and_restart(shop: &mut Shop) -> Result<usize> {
     let pod = shop.start_pod("web").await?;
     shop.until_app_ends(&pod).await?;
     assert_eq!(runs(shop, &pod, "once"), 1);
-    if is_guarded(shop) {
-        shop.until("the flag of the failed startup to go", |shop| {
-            let flags: Vec<String> = shop.app.redis.run(&["KEYS", "*startupDebounce:*"]);
-            flags.is_empty()
-        })
-        .await?;
-    }
     shop.app.fail(&[])?;
     shop.restart_app(&pod).await?;
     shop.until("a tick", |shop| !shop.app.runs("tick").is_empty())

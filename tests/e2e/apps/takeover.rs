@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cabloy_testkit::pod::Agent;
-
 use super::*;
 
 /// Interval between two ticks, in milliseconds.
@@ -17,9 +15,43 @@ const TENANTS: [&str; 2] = ["", "south"];
 
 stories! {
     a_takeover_puts_one_tick_at_risk: cabloy4, vona;
+    a_takeover_without_the_guard_does_too: cabloy4, vona;
+    a_takeover_without_the_preload_is_reported: vona;
 }
 
 async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
+    take_over(framework, "Guard").await
+}
+
+/// Here the framework itself writes its schedules at each start.
+async fn a_takeover_without_the_guard_does_too(framework: Framework) -> Result<()> {
+    take_over(framework, "Ignore").await
+}
+
+async fn a_takeover_without_the_preload_is_reported(framework: Framework) -> Result<()> {
+    let app = RealApp::new(framework, Project::default()).await?;
+    let shop = &mut Shop::apply(app, &json!({}))?;
+    let release = Release::new("1").schedules(&json!({"night": {"every": RARELY_MS}}));
+    shop.deploy(&release.without_link_to_agent());
+    shop.add_ready_pod("web").await?;
+    shop.spec["schedules"] = json!([takes_over("night", "shop-release.night")]);
+    until_problem(
+        shop,
+        ProblemKind::NotTakenOver,
+        "shop-release.night runs beside",
+    )
+    .await
+}
+
+fn takes_over(name: &str, native: &str) -> Value {
+    let bean = json!({"module": "shop-release", "name": "schedule.night"});
+    json!({
+        "name": name, "takesOver": native, "every": "2s", "overlap": "BufferAll", "tenants": "All",
+        "suspend": name != "night", "target": {"bean": bean},
+    })
+}
+
+async fn take_over(framework: Framework, native_schedules: &str) -> Result<()> {
     let project = Project {
         tenants: &["south"],
         // With the default, the second pod would skip adding its schedules.
@@ -27,8 +59,8 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
         ..Project::default()
     };
     let app = RealApp::new(framework, project).await?.with_known_tenants();
-    // So the framework itself writes its schedules at each start.
-    let shop = &mut Shop::apply(app, &json!({"nativeSchedules": "Ignore"}))?;
+    let shop = &mut Shop::apply(app, &json!({"nativeSchedules": native_schedules}))?;
+    shop.quick_duties = &["queues"];
     let rare = json!({"every": RARELY_MS});
     // The intervals of Vona count from the time at which they were added, so their ticks would be other ones.
     let night = match framework {
@@ -37,23 +69,16 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
     };
     shop.deploy(&Release::new("1").schedules(&json!({"night": night})));
     let old = shop.add_ready_pod("web").await?;
-    let mut first_revision = shop.newest_revision("web")?;
+    let first_revision = shop.newest_revision("web")?;
     until_more_ticks(shop, 2, |shop, tenant| shop.app.ticks("night", tenant)).await?;
 
-    let takes_over = |name: &str, native: &str| {
-        let bean = json!({"module": "shop-release", "name": "schedule.night"});
-        json!({
-            "name": name, "takesOver": native, "every": "2s", "overlap": "BufferAll", "tenants": "All",
-            "suspend": name != "night", "target": {"bean": bean},
-        })
-    };
     shop.spec["schedules"] = json!([
         takes_over("night", "shop-release.night"),
         takes_over("unknown-name", "shop-release.nowhere"),
         takes_over("unknown-module", "nowhere.night"),
     ]);
     until_more_ticks(shop, 3, called_ticks).await?;
-    assert!(!shop.app.is_stored("night"));
+    let native_runs = TENANTS.map(|tenant| shop.app.ticks("night", tenant));
     for tenant in TENANTS {
         // The app may have missed earlier ticks. All ticks since its last one must exist.
         let own = shop.app.ticks("night", tenant);
@@ -64,45 +89,50 @@ async fn a_takeover_puts_one_tick_at_risk(framework: Framework) -> Result<()> {
         assert!(missing + repeated <= 1, "{tenant:?}: {own:?} {ran:?}");
     }
 
-    // New pods add their other schedules, but not this one. The agent would remove it at once, so only BullMQ's events
-    // can show that.
-    let events = shop.app.repeat_key("").replace("repeat", "events");
-    let since = Timestamp::now().as_millisecond().to_string();
-    let is_added = |shop: &Shop, name: &str| {
-        let entries: Vec<(String, Vec<String>)> =
-            shop.app.redis.run(&["XRANGE", &events, &since, "+"]);
-        entries
-            .iter()
-            .map(|(_, fields)| fields.join(" "))
-            .any(|entry| entry.starts_with("event added") && entry.ends_with(name))
-    };
+    // Without `tenants`, the new schedule runs only for the default tenant.
+    let is_partial = |shop: &Shop| has_problem(shop, ProblemKind::TakeoverPartial, "");
+    assert!(!is_partial(shop));
+    shop.spec["schedules"][0]["tenants"] = json!("Default");
+    until_problem(
+        shop,
+        ProblemKind::TakeoverPartial,
+        "does not run for south: ",
+    )
+    .await?;
+    shop.spec["schedules"][0]["tenants"] = json!("All");
+    shop.until("the hint to end", |shop| !is_partial(shop))
+        .await?;
+
+    // New pods add their other schedules, and delete this one at its next tick.
     shop.deploy(&Release::new("2").schedules(&json!({"night": night, "other": rare})));
     let new = shop.add_ready_pod("web").await?;
-    shop.until("the last schedule", |shop| is_added(shop, ".other"))
-        .await?;
-    assert!(!is_added(shop, ".night") && !shop.app.is_stored("night"));
     shop.terminate(&old).await?;
-    let leads = |shop: &Shop| shop.leader().is_some_and(|leader| leader.pod == new);
-    shop.until("the new pod to lead", leads).await?;
-
-    // An old pod adds it again, and the agent removes it. At a tick, the new pod would remove it too, perhaps sooner.
-    first_revision.release = Release::new("1").schedules(&json!({"night": rare}));
-    let reverted = shop.start_pod_of(first_revision)?;
-    shop.until_ready(&reverted).await?;
-    // On a busy machine, the lease can pass to the other agent.
-    let agents = [shop.pod(&new)?.agent()?, shop.pod(&reverted)?.agent()?];
-    cabloy_testkit::wait::until("the removal", cabloy_testkit::pod::SOON, async || {
-        removed(agents[0]).await + removed(agents[1]).await >= 1.0 && !shop.app.is_stored("night")
+    until_only_the_other_is_stored(shop).await?;
+    let agent = shop.pod(&new)?.agent()?;
+    cabloy_testkit::wait::until("the count", cabloy_testkit::pod::SOON, async || {
+        let removed = agent.metric("cabloy_agent_native_schedules_removed_total");
+        removed.await.parse::<usize>().unwrap() >= TENANTS.len()
     })
     .await;
-    until_more_ticks(shop, 2, called_ticks).await?;
-    assert!(!shop.app.is_stored("night"));
+
+    // Without the guard, a pod of the old configuration adds it again. None of its ticks may run.
+    let reverted = shop.start_pod_of(first_revision)?;
+    shop.until_ready(&reverted).await?;
+    until_more_ticks(shop, 3, called_ticks).await?;
+    shop.terminate(&reverted).await?;
+    until_only_the_other_is_stored(shop).await?;
+    assert_eq!(
+        TENANTS.map(|tenant| shop.app.ticks("night", tenant)),
+        native_runs
+    );
     Ok(())
 }
 
-async fn removed(agent: &Agent) -> f64 {
-    let removed = agent.metric("cabloy_agent_native_schedules_removed_total");
-    removed.await.parse().unwrap()
+async fn until_only_the_other_is_stored(shop: &mut Shop) -> Result<()> {
+    shop.until_within(TICKS, "the native schedule to go", |shop| {
+        shop.app.is_stored("other") && !shop.app.is_stored("night")
+    })
+    .await
 }
 
 /// Returns the ticks that agents have called for a tenant.

@@ -33,6 +33,8 @@ pub struct LocalPod {
     /// The app, if it is a process.
     pub app: Option<Group>,
     pub(super) exit_status: Option<ExitStatus>,
+    /// Folder with the preload of another release.
+    pub(super) other_preload: Option<PathBuf>,
     created: Timestamp,
     was_ready: bool,
     is_terminating: bool,
@@ -53,6 +55,7 @@ impl LocalPod {
             agent: None,
             app: None,
             exit_status: None,
+            other_preload: None,
             created: Timestamp::now(),
             was_ready: false,
             is_terminating: false,
@@ -86,6 +89,7 @@ impl LocalPod {
             config_maps,
             secrets,
             app_port: self.port,
+            preload: self.other_preload.as_deref(),
         };
         let volumes = &self.revision.injected["spec"]["volumes"];
         let mut mounts = Vec::new();

@@ -120,6 +120,7 @@ impl<A: App> Shop<A> {
         self.created_pods += 1;
         let name = format!("{}-{}", revision.workload, self.created_pods);
         let mut pod = LocalPod::new(&name, revision, self.dir.path())?;
+        pod.other_preload.clone_from(&self.other_preload);
         pod.mount(&self.observed.config_maps, &self.secrets)?;
         pod.start_agent(&self.agent_program, self.agent_log, self.quick_duties)?;
         pod.start_app(&self.app)?;

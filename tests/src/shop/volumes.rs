@@ -24,6 +24,8 @@ pub(super) struct Sources<'a> {
     pub secrets: &'a BTreeMap<String, String>,
     /// All pods share one address, so each app has its own port.
     pub app_port: u16,
+    /// Folder whose scripts replace those of the present preload.
+    pub preload: Option<&'a Path>,
 }
 
 impl Sources<'_> {
@@ -48,6 +50,11 @@ impl Sources<'_> {
             for (path, mut text) in self.contents(volume) {
                 if path == AGENT_FILE {
                     text = self.with_own_port(&text)?;
+                }
+                if let Some(script) = self.preload.map(|folder| folder.join(&path))
+                    && script.exists()
+                {
+                    text = std::fs::read_to_string(script)?;
                 }
                 files = files.with(path, relocate(&text, root));
             }

@@ -121,13 +121,9 @@ impl AppRedis {
         let file = Arc::make_mut(file);
         if let Some(guard) = &mut file.guard {
             keep(&mut guard.role, QUEUE_ROLE);
-            keep(&mut guard.startups.role, WORKER_ROLE);
         }
         if let Some(queues) = &mut file.queues {
             keep(&mut queues.role, QUEUE_ROLE);
-        }
-        if let Some(takeover) = &mut file.takeover {
-            keep(&mut takeover.role, QUEUE_ROLE);
         }
         for schedule in &mut file.schedules {
             match &mut schedule.target {

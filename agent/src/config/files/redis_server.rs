@@ -112,18 +112,10 @@ pub(crate) fn without_secrets(client: &RedisClient) -> RedisClient {
     client
 }
 
-/// Whether the client of a role may have a `keyPrefix`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum KeyPrefix {
-    Allowed,
-    Forbidden,
-}
-
 /// Returns the one client of a role that targets or the guard use.
 pub(super) fn role_client<'a>(
     role: &str,
     clients: Option<&'a Vec<RedisClient>>,
-    key_prefix: KeyPrefix,
 ) -> Result<&'a RedisClient, Problem> {
     let name = role_file(role);
     match clients.map(Vec::as_slice) {
@@ -132,12 +124,7 @@ pub(super) fn role_client<'a>(
             format!("a schedule or the guard needs the Redis of role {role}"),
             name,
         )),
-        Some([client])
-            if key_prefix == KeyPrefix::Allowed
-                || client.key_prefix.as_deref().is_none_or(str::is_empty) =>
-        {
-            Ok(client)
-        }
+        Some([client]) if client.key_prefix.as_deref().is_none_or(str::is_empty) => Ok(client),
         Some([_]) => {
             let message =
                 "keyPrefix: CabloyJS names the keys of this role itself, so there can be none";

@@ -529,12 +529,11 @@ fn after_the_removal_of_roles_each_pod_uses_the_servers_of_its_own_app() {
         let (loaded, _) = load_again(dir.path(), app_redis, &mut PartsCache::default()).unwrap();
         let guard = loaded.file.guard.as_ref().unwrap();
         let target = loaded.file.schedules[0].target.role().unwrap();
-        [guard.role.as_str(), guard.startups.role.as_str(), target]
-            .map(|role| loaded.servers[role].name.clone())
+        [guard.role.as_str(), target].map(|role| loaded.servers[role].name.clone())
     };
     assert_eq!(
         servers_of_pod(&["default", "queue", "worker", "broadcast"]),
-        ["queue:6379", "worker:6379", "broadcast:6379"]
+        ["queue:6379", "broadcast:6379"]
     );
-    assert_eq!(servers_of_pod(&["default"]), ["default:6379"; 3]);
+    assert_eq!(servers_of_pod(&["default"]), ["default:6379"; 2]);
 }

@@ -101,7 +101,6 @@ fn leave_out(file: &mut AgentFile, part: Part, message: &str) {
         Part::Whole => {}
         Part::Tracing => file.tracing = None,
         Part::Guard => file.guard = None,
-        Part::Takeover => file.takeover = None,
         Part::History => file.history = RunHistory::default(),
         Part::Queues => file.queues = None,
         Part::RedisLoad => file.redis_load = None,
@@ -128,7 +127,6 @@ fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Resul
     let mut take = |field: &str| json.as_object_mut()?.remove(field);
     let tracing = take("tracing");
     let guard = take("guard");
-    let takeover = take("takeover");
     let history = take("history");
     let notifications = take("notifications");
     let queues = take("queues");
@@ -142,7 +140,6 @@ fn agent_file(text: &str, errors: &mut Vec<(Part, String)>) -> serde_json::Resul
     file.notifications = optional_part(notifications, Part::Notifications, "notifications", errors);
     file.tracing = optional_part(tracing, Part::Tracing, "tracing", errors);
     file.guard = optional_part(guard, Part::Guard, "guard", errors);
-    file.takeover = optional_part(takeover, Part::Takeover, "takeover", errors);
     file.moves = serde_json::from_value(moves.into())?;
     for schedule in &schedules {
         let name = name(schedule);

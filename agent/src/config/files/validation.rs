@@ -24,7 +24,6 @@ pub(super) enum Part {
     Whole,
     Tracing,
     Guard,
-    Takeover,
     History,
     Notifications,
     Queues,
@@ -96,11 +95,6 @@ fn check_schedules(file: &AgentFile, errors: &mut Errors) {
         let native = schedule.takes_over.as_ref();
         let mut found = failed_checks([
             (!names.insert(name), "", "the name is there twice"),
-            (
-                native.is_some() && file.takeover.is_none(),
-                ".takesOver",
-                "write in takeover where the native schedules are",
-            ),
             (
                 native.is_some_and(|native| !natives.insert(native)),
                 ".takesOver",

@@ -24,6 +24,7 @@ use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
 use super::store::{EMPTY, Purpose, QueueStore, SEARCHED};
+use super::takeovers;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::queue_state::EventSummaries;
 use crate::circuit_breaker::OptionalTask;
@@ -156,6 +157,10 @@ async fn poll(
     let by_tenant = false;
     let totals = QueueReport::new(backlog::evaluate(&queues, framework, now), by_tenant).queues;
     let mut problems = warnings(&store, &queues, &totals, now);
+    problems.extend(takeovers::problems(
+        &loaded.file.schedules,
+        state.finder.names(),
+    ));
 
     let requested = state.requests.carry_out(&mut store, now).await;
     let removed = remove_old_jobs(&mut store, state.finder.names(), &queues, loaded).await;

@@ -32,6 +32,18 @@ pub(super) fn problems(
     problems
 }
 
+/// Returns a problem if nothing skips the ticks of a schedule that is taken over, and that Redis still has.
+pub(super) fn unskipped_ticks(context: &PollContext<'_>, native: &str) -> Option<Problem> {
+    if !context.lacks_preload {
+        return None;
+    }
+    let message = format!(
+        "the preload does not report, so the native schedule {native} runs beside the one that \
+         takes it over: let NODE_OPTIONS reach the app, or disable that schedule in the app"
+    );
+    Some(problem(ProblemKind::NotTakenOver, message))
+}
+
 fn preload_problem(context: &PollContext<'_>, total: usize) -> Option<Problem> {
     let Some(process) = &context.process else {
         let message = "the preload does not report, so startups and skipped ticks are not watched";

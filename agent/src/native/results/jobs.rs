@@ -90,7 +90,7 @@ fn outcome_of(event: &Event) -> Option<JobOutcome> {
 
 /// Returns the active jobs of each queue, and adds those that have ended since the last call to `finished`.
 ///
-/// `cursors` belong to the server of `connection`. On the other server of a move, the guard has saved the `names`.
+/// `cursors` belong to the server of `connection`. On the other server of a move, a leader has saved the `names`.
 pub(super) async fn read_all(
     connection: &Connection,
     context: &PollContext<'_>,

@@ -113,7 +113,7 @@ fn waits_for(server: &str, schedule: &str, trigger: &str) -> Problem {
     }
 }
 
-/// Returns the job of a manual run for each tenant. `None` until the guard has seen a job of each.
+/// Returns the job of a manual run for each tenant. `None` until the leader has seen a job of each.
 fn jobs_by_tenant(
     context: &PollContext<'_>,
     schedule: &str,
@@ -121,7 +121,7 @@ fn jobs_by_tenant(
 ) -> Option<BTreeMap<String, TenantJob>> {
     let mut jobs = BTreeMap::new();
     for queue in context.queues() {
-        if let Some(key) = queue.keys(context.revisions.newest.iter()).get(schedule) {
+        if let Some(key) = queue.keys().get(schedule) {
             let root = context.keys.queue_key(queue.name, "");
             let id = manual_id(schedule, trigger);
             let dedup_key = format!("{root}cabloy-agent:{id}");

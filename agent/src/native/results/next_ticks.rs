@@ -3,6 +3,7 @@
 //! Each tenant has its own queue, and BullMQ knows a schedule there only by a key. The status shows each schedule once,
 //! by its name, with the earliest tick of all tenants.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use cabloy_model::reports::agent_status::NativeTimetable;
@@ -50,20 +51,21 @@ impl<'a> TenantQueue<'a> {
             .map(|name| native_name(&name))
     }
 
-    /// Returns the key of each schedule, by its name. An old timetable stays until its next tick, so a schedule may
-    /// have two keys. Then the one that a `newest` revision declares wins.
-    pub(super) fn keys<'b>(
-        &self,
-        newest: impl Iterator<Item = &'b String>,
-    ) -> BTreeMap<String, &'a String> {
-        let declared = newest
-            .filter_map(|hash| self.state.declared.get(hash))
-            .flat_map(BTreeMap::values);
+    /// Returns the key of each schedule, by its name.
+    ///
+    /// If CabloyJS 4 itself writes a changed schedule, the old timetable stays until its next tick. So the key that has
+    /// appeared last wins. A new leader finds both at once, and takes the earlier tick: that one either runs, or ends
+    /// the old timetable.
+    pub(super) fn keys(&self) -> BTreeMap<String, &'a String> {
+        let mut ticks: Vec<_> = self.ticks.iter().collect();
+        ticks.sort_by_cached_key(|(key, tick)| {
+            let seen_at = self.state.seen.get(*key).map(|seen| seen.at);
+            (seen_at, Reverse(**tick))
+        });
         // The map keeps the last key for each name.
-        self.ticks
-            .keys()
-            .chain(declared.filter(|key| self.ticks.contains_key(*key)))
-            .filter_map(|key| Some((self.schedule_of(key)?, key)))
+        ticks
+            .into_iter()
+            .filter_map(|(key, _)| Some((self.schedule_of(key)?, key)))
             .collect()
     }
 
@@ -105,7 +107,7 @@ impl<'a> TenantQueue<'a> {
             .state
             .seen
             .get(key)
-            .map_or(next, |seen| time(seen.first));
+            .map_or(next, |seen| time(seen.tick));
         let ticks = TenantTicks { first, next };
         observed.tenants.insert(self.tenant.to_owned(), Some(ticks));
 
@@ -126,5 +128,52 @@ fn timetable(key: &str) -> NativeTimetable {
     match pattern.parse() {
         Ok(interval) => NativeTimetable::Every(interval),
         Err(_) => NativeTimetable::Cron { pattern, time_zone },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::native::schedules::state::{QueueSnapshot, Snapshot, WatchState};
+
+    const DAILY: &str = ".shop.bill::::0 3 * * *";
+    const HOURLY: &str = ".shop.bill::::0 * * * *";
+
+    /// Returns the key that stands for the schedule after these polls.
+    fn key_after(polls: &[&[(&str, i64)]]) -> String {
+        let mut state = WatchState::default();
+        let mut snapshot = Snapshot::default();
+        for ticks in polls {
+            let queue = QueueSnapshot {
+                schedules: ticks
+                    .iter()
+                    .map(|(key, tick)| ((*key).into(), *tick))
+                    .collect(),
+                found: Vec::new(),
+            };
+            snapshot.now += 1;
+            snapshot.queues.insert("queue".into(), queue);
+            state.observe(&mut snapshot);
+        }
+        let queue = TenantQueue {
+            name: "queue",
+            tenant: "",
+            version: BullMqVersion::V2,
+            ticks: &snapshot.queues["queue"].schedules,
+            state: &state.queues["queue"],
+            move_start: None,
+        };
+        queue.keys()["app/shop.bill"].clone()
+    }
+
+    #[test]
+    fn of_two_timetables_the_newer_one_counts_or_else_the_next_one() {
+        let both = &[(DAILY, 900), (HOURLY, 100)];
+        assert_eq!(key_after(&[&[(HOURLY, 100)], both]), DAILY);
+        assert_eq!(key_after(&[&[(DAILY, 900)], both]), HOURLY);
+        assert_eq!(key_after(&[both]), HOURLY);
+        assert_eq!(key_after(&[&[(DAILY, 100), (HOURLY, 900)]]), DAILY);
+        // An undo brings the first timetable back.
+        assert_eq!(key_after(&[&[(DAILY, 900)], &[(HOURLY, 100)], both]), DAILY);
     }
 }

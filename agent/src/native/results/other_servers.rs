@@ -26,7 +26,7 @@ use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::connect_to_read;
 use crate::redis::side_by_side;
 
-/// Interval between attempts to open a server. One that does not answer delays the guard by each attempt.
+/// Interval between attempts to open a server. One that does not answer delays the poll by each attempt.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Reason why the other server is not read.

@@ -1,7 +1,7 @@
-//! Bounds the memory of the guard, which holds a job of each schedule of each tenant.
+//! Bounds the memory of the watch, which holds a job of each schedule of each tenant.
 //!
 //! Each poll adds up what it is about to hold, and stops at the limit. The sizes are measured, with their copies in the
-//! state, the snapshot and the watch.
+//! state, the snapshot and the results.
 
 use redis::RedisResult;
 

@@ -1,6 +1,6 @@
 //! Keeps a hash in Redis up to date, and writes only its changes.
 //!
-//! The guard saves its state after each poll, but little of it changes, and a second copy would double its memory. So a
+//! The leader saves its state after each poll, but little of it changes, and a second copy would double its memory. So a
 //! digest of each value shows what must be written. The field `token` has the fencing token of the last writer.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +56,11 @@ impl SavedHash {
                 return Ok(());
             }
         }
+    }
+
+    /// Leaves a loaded field to another writer, so that no save deletes it.
+    pub(in crate::native) fn disown(&mut self, field: &str) {
+        self.digests.remove(field);
     }
 
     /// Returns the fencing token of the last writer.

@@ -1,70 +1,85 @@
-//! What the guard remembers between polls, and what it observes in one poll.
+//! What the leader observes of the native schedules in one poll, and what it remembers between polls.
 //!
-//! A leader can change in the middle of a rollout, so the state must be plain data that the next one can load from
-//! Redis. The rules that change it are in `lost_schedules`.
+//! A job may be gone when the leader reads its result, or when a person asks for a manual run. So the leader keeps a
+//! template of each schedule's jobs, and saves it in Redis for the next leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
+use super::store::RestoreLog;
 use crate::bullmq::schedule::{JobTemplate, ScheduleJob};
+use crate::bullmq::version::BullMqVersion;
+use serde::{Deserialize, Serialize};
 
 /// Time after the date of its last heartbeat for which a pod counts as running, in milliseconds.
 pub const POD_TIMEOUT_MS: i64 = 10_000;
 
-/// Progress of a revision's rollout, as the guard has observed it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RevisionPhase {
-    /// Pods of older revisions are running, or were until recently. The value is the start of the revision's first pod,
-    /// in milliseconds since the Unix epoch by the clock of Redis.
-    Rolling(i64),
-    /// All pods belonged to this revision when its rollout finished.
-    Settled,
-    /// The workload has a newer revision.
-    Old,
-}
-
-/// What the guard remembers of a queue, so that it can restore its schedules.
+/// What the leader remembers of a queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct QueueState {
     /// Common part of each schedule's jobs, by the schedule's key.
     pub templates: BTreeMap<String, JobTemplate>,
-    /// Schedules that each revision declares: hash of the revision, then name of the schedule, then key of the
-    /// schedule.
-    pub declared: BTreeMap<String, BTreeMap<String, String>>,
-    /// Ticks of each schedule that this leader has observed.
+    /// Until 0.9: a leader of 0.7.0 discards the state of a queue without this field.
+    #[serde(skip_deserializing)]
+    declared: Empty,
+    /// First observation of each schedule by this leader.
     #[serde(skip)]
-    pub seen: BTreeMap<String, SeenTicks>,
+    pub seen: BTreeMap<String, FirstSeen>,
 }
 
-/// Range of the observed ticks of a schedule, in milliseconds since the Unix epoch.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+struct Empty {}
+
+/// First observation of a schedule. Both times are in milliseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SeenTicks {
-    /// No earlier tick needs a result, because the schedule may not have existed then.
-    pub first: i64,
-    /// The next tick is computed from it, as the app does.
-    pub last: i64,
+pub struct FirstSeen {
+    /// Time of the poll.
+    pub at: i64,
+    /// Its next tick then. No earlier tick needs a result, because the schedule may not have existed.
+    pub tick: i64,
 }
 
-/// What the guard remembers between polls. It is saved in Redis for the next leader.
+/// What the leader remembers between polls.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct GuardState {
-    /// Known revisions by hash.
-    pub revisions: BTreeMap<String, RevisionPhase>,
+pub struct WatchState {
     /// Queues by name.
     pub queues: BTreeMap<String, QueueState>,
 }
 
-/// Revisions in the configuration.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Revisions {
-    /// Newest revision of each workload.
-    pub newest: BTreeSet<String>,
-    /// All known revisions.
-    pub all: BTreeSet<String>,
-    /// Native schedules that are taken over, with names as in
-    /// [`BullMqVersion::job_name`](crate::bullmq::version::BullMqVersion::job_name). They are not restored.
-    pub taken_over: BTreeSet<String>,
+impl WatchState {
+    /// Takes the jobs out of a snapshot as templates, and forgets the schedules that Redis no longer has.
+    pub fn observe(&mut self, snapshot: &mut Snapshot) {
+        self.queues
+            .retain(|name, _| snapshot.queues.contains_key(name));
+        for (name, observed) in &mut snapshot.queues {
+            let queue = self.queues.entry(name.clone()).or_default();
+            for ScheduleJob { key, template } in std::mem::take(&mut observed.found) {
+                queue.templates.insert(key, template);
+            }
+            for (key, tick) in &observed.schedules {
+                if !queue.seen.contains_key(key) {
+                    let seen = FirstSeen {
+                        at: snapshot.now,
+                        tick: *tick,
+                    };
+                    queue.seen.insert(key.clone(), seen);
+                }
+            }
+
+            let exists = |key: &String| observed.schedules.contains_key(key);
+            queue.templates.retain(|key, _| exists(key));
+            queue.seen.retain(|key, _| exists(key));
+        }
+    }
+
+    /// Returns whether the leader must read a job of this schedule. The offset of its jobs changes whenever the app
+    /// adds the schedule again, so a template with an offset may be outdated.
+    #[must_use]
+    pub fn needs_job(&self, queue: &str, key: &str, version: BullMqVersion) -> bool {
+        self.queues
+            .get(queue)
+            .and_then(|queue| queue.templates.get(key))
+            .is_none_or(|template| template.offset(version) != 0)
+    }
 }
 
 /// Observed state of the pods and queues.
@@ -74,27 +89,15 @@ pub struct Snapshot {
     pub now: i64,
     /// Date of the last heartbeat of each revision. It is in the future if a pod pauses until then.
     pub last_heartbeats: BTreeMap<String, i64>,
-    /// First heartbeat of each revision.
-    pub first_heartbeats: BTreeMap<String, i64>,
-    /// Revisions whose preload protects the schedules. They are read only during a rollout.
-    pub protected: BTreeSet<String>,
     /// Queues by name.
     pub queues: BTreeMap<String, QueueSnapshot>,
     /// Whether all queues are known. The search takes some time.
     pub is_complete: bool,
-    /// Time since which the agent has read all added jobs.
-    pub read_since: Option<i64>,
+    /// Schedules that the app's processes have added again.
+    pub restore_log: RestoreLog,
 }
 
 impl Snapshot {
-    /// Frees the jobs, once the state has what it needs of them.
-    pub fn drop_jobs(&mut self) {
-        for queue in self.queues.values_mut() {
-            queue.found = Vec::new();
-            queue.added = Vec::new();
-        }
-    }
-
     /// Returns the revisions whose pods run now.
     pub fn running_revisions(&self) -> impl Iterator<Item = &String> {
         self.last_heartbeats
@@ -102,11 +105,10 @@ impl Snapshot {
             .filter(|hash| self.is_alive(hash, self.now))
     }
 
-    /// Returns whether pods of a revision that is not a newest one run now.
+    /// Returns whether pods run now whose revision is not the `newest` one of their workload.
     #[must_use]
-    pub fn has_old_pods(&self, revisions: &Revisions) -> bool {
-        self.running_revisions()
-            .any(|hash| !revisions.newest.contains(hash))
+    pub fn has_old_pods(&self, newest: &BTreeSet<String>) -> bool {
+        self.running_revisions().any(|hash| !newest.contains(hash))
     }
 
     /// Returns whether pods of a revision ran at the time `at`. This time must not be before their first start.
@@ -123,28 +125,6 @@ impl Snapshot {
 pub struct QueueSnapshot {
     /// Next tick of each schedule, by key.
     pub schedules: BTreeMap<String, i64>,
-    /// Jobs of schedules that were unknown before.
+    /// Jobs of the schedules for which the leader [needs one](WatchState::needs_job).
     pub found: Vec<ScheduleJob>,
-    /// Jobs added since the last observation, in order.
-    pub added: Vec<Added>,
-}
-
-/// Event: a job was added.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Added {
-    /// Time of the event, in milliseconds since the Unix epoch by the clock of Redis.
-    pub at: i64,
-    /// ID of the job.
-    pub id: String,
-    /// The job. `None` if it has been removed since.
-    pub found: Option<ScheduleJob>,
-}
-
-/// Schedule that must be restored.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Missing {
-    /// Name of the queue.
-    pub queue: String,
-    /// Key of the schedule.
-    pub key: String,
 }

@@ -123,6 +123,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::SchedulesRestored => "应用自带的任务已恢复",
         ProblemKind::NotGuarded => "应用自带的任务未受守护",
         ProblemKind::NotTakenOver => "应用自带的任务仍在执行",
+        ProblemKind::TakeoverPartial => "接管后有租户不再执行任务",
         ProblemKind::Other => result(reason),
     }
 }
@@ -316,8 +317,12 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::ScheduleDisabled => "应用返回了 410。请编辑或删除这个任务。",
         Kind::SchedulePaused => "排除故障后，请手动执行一次，或者编辑这个任务。",
         Kind::InstanceLocked => "请在应用中启用或配置该租户。",
-        Kind::NotGuarded | Kind::NotTakenOver => {
+        Kind::NotGuarded => {
             "请检查 Redis 用户的权限。如果 app.name 写错了，请删除资源，改用正确的名字重新提交。"
+        }
+        Kind::NotTakenOver => "请确保应用能收到我们的 NODE_OPTIONS，或者在应用中禁用这个自带任务。",
+        Kind::TakeoverPartial => {
+            "请使用 bean 目标，并写上 tenants: All。如果你的路由或命令自己处理所有租户，或者这些租户不需要执行，则无需处理。"
         }
         Kind::NotWatched => "请查看提示信息：它会指出未受监控的任务，或正在等待的手动执行。",
         Kind::ScheduleWaiting => {

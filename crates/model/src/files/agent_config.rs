@@ -96,13 +96,14 @@ pub struct AgentFile {
     /// Active server of each Redis client of the app, and changes of these servers.
     #[serde(default, skip_serializing_if = "is_default")]
     pub switchovers: SwitchoverState,
-    /// Guard of the native schedules during rollouts. Without it, they are not guarded.
+    /// Location of the native schedules. Without it, agents do not watch them, and the framework writes them.
     pub guard: Option<Guard>,
     /// Location of the app's queues. Without it, they are not watched.
     pub queues: Option<Queues>,
     /// Keys of each role. Without it, the load of the Redis servers is not watched.
     pub redis_load: Option<crate::reports::redis_load::RedisLoad>,
     /// Location of the native schedules that schedules take over. Absent if there are none.
+    /// Until 0.9: a leader of 0.7.0 removes them there, and refuses `takesOver` without this field.
     pub takeover: Option<Takeover>,
     /// Existing revisions of the app, by the hash in the labels of their pods.
     ///
@@ -411,7 +412,7 @@ pub struct Guard {
     pub prefix: String,
     /// Name of the schedules' queues, without the tenant at its start.
     pub queue: String,
-    /// Location of the app's startup flags.
+    /// Location of the app's startup flags. Until 0.9: an agent of 0.7.0 refuses the guard without this field.
     pub startups: StartupFlags,
     /// Suspensions and manual runs from the annotations.
     #[serde(default, skip_serializing_if = "is_default")]

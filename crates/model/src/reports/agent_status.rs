@@ -178,13 +178,13 @@ pub struct ReceiverStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GuardStatus {
-    /// Whether pods of an older revision run, or ran a moment ago. The guard restores schedules that they delete.
+    /// Whether pods of an older revision run, or ran a moment ago.
     pub rolling: bool,
     /// Number of schedule queues. Each tenant has one.
     pub queues: usize,
     /// Number of schedules in these queues.
     pub schedules: usize,
-    /// Number of restored schedules, as recorded in the guard's state.
+    /// Number of times that the app has added a lost schedule again, as recorded in Redis.
     #[serde(rename = "putBack")]
     pub restored: u64,
     /// Number of old jobs that this leader has removed.

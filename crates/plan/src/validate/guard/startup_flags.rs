@@ -1,7 +1,7 @@
 //! Says on which roles each framework keeps its queues and its startup flags.
 //!
-//! A framework sets a flag in Redis when a startup has run, and skips that startup while the flag exists. The agent
-//! removes outdated flags, so it must know their role.
+//! A framework sets a flag in Redis when a startup has run, and skips that startup while the flag exists. The
+//! preload removes stale flags. Until 0.9: an agent of 0.7.0 removes them too, so it must know their role.
 
 use cabloy_crds::resource::app::App;
 use cabloy_model::{

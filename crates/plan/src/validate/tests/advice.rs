@@ -91,8 +91,10 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::TickUnknown], ALL, "schedules[].timeout", "2h"),
     (&[Kind::TicksMissed], ALL, "schedules[].catchUp", "{policy: Latest, window: 6h}"),
     (&[Kind::AllSuspended, Kind::Suspended], ALL, "schedules[].suspend", "false"),
+    (&[Kind::TakeoverPartial], FRAMEWORKS, "schedules[]",
+        "{name: a, every: 1h, tenants: All, target: {bean: {module: shop, name: schedule.a}}}"),
     // This field is immutable, so the advice is to create the resource again.
-    (&[Kind::NotGuarded, Kind::NotTakenOver], FRAMEWORKS, "app.name", "shop"),
+    (&[Kind::NotGuarded], FRAMEWORKS, "app.name", "shop"),
 ];
 
 fn write(spec: &mut Value, field: &str, yaml: &str) {

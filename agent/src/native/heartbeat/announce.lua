@@ -1,36 +1,41 @@
--- Records that a pod runs, with the state of its app. Uses the clock of Redis. Returns the number of other pods whose
--- apps are in their startups, the number of queues that the registry lacked, the lengths of the registry and of the
--- leader's list of queues, the releases that have pods, and the time at which those last changed.
---   KEYS  the pods, first heartbeat of each revision, the pods whose apps are starting, the reports of the pods, the
---         registry of queues, the leader's list of queues, the stream that wakes the guard, the revisions whose preload
---         protects the schedules, the releases, the schedules of outdated releases
+-- Records that a pod runs, with the state of its app. Uses the clock of Redis. Returns the number of queues that the
+-- registry lacked, the lengths of the registry and of the leader's list of queues, the releases that have pods, and the
+-- time at which those last changed.
+--   KEYS  the pods, the pods whose apps are starting, the reports of the pods, the registry of queues, the leader's list
+--         of queues, the stream that wakes the leader, the revisions whose preload protects the schedules, the releases
 --   ARGV  the pod's revision, the pod, 1 if its app is starting, time in ms to remember pods, and starting pods, time in
 --         ms to date the heartbeat ahead, the pod's report or nothing, time in ms to keep the registry or 0, 1 or 0
 --         if the pod has found out whether its preload protects the schedules, time in ms for which a pod counts as
---         running, its present and its previous release or nothing, its schedules if it is outdated, and the queues to
---         register
-local pods, since, starting, reports, registry, queues, stream, protected, releases, outdated = unpack(KEYS)
+--         running, its present and its previous release or nothing, and the queues to register
+local pods, starting, reports, registry, queues, stream, protected, releases = unpack(KEYS)
 local hash, pod, starts, remembered, fresh, ahead, report, registry_ttl, protects = unpack(ARGV, 1, 9)
-local timeout, release, previous, outdated_names = unpack(ARGV, 10, 13)
+local timeout, release, previous = unpack(ARGV, 10, 12)
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local changes = redis.call('ZADD', pods, now + ahead, hash .. ' ' .. pod)
 -- Only a pod that has been steady dates its heartbeat ahead.
 if ahead == '0' or changes > 0 then
   redis.call('ZREMRANGEBYSCORE', pods, '-inf', '(' .. now - remembered)
-  redis.call('HSETNX', since, hash, now)
   redis.call('ZREM', starting, pod)
 end
-local others = 0
+
+-- Until 0.9: `starting` and `protected`, which only agents of 0.7.0 read.
 if starts == '1' then
   redis.call('ZREMRANGEBYSCORE', starting, '-inf', '(' .. now - fresh)
-  others = redis.call('ZCARD', starting)
   redis.call('ZADD', starting, now, pod)
 end
-if protects == '1' then
-  redis.call('HSET', protected, hash, 1)
-elseif protects == '0' then
+if protects == '0' then
   redis.call('HDEL', protected, hash)
+elseif protects == '1' and redis.call('HSET', protected, hash, 1) == 1 then
+  local has_pods, fields = {}, redis.call('HGETALL', protected)
+  for _, member in ipairs(redis.call('ZRANGE', pods, 0, -1)) do
+    has_pods[string.match(member, '^%S*')] = true
+  end
+  for index = 1, #fields, 2 do
+    if not has_pods[fields[index]] then
+      redis.call('HDEL', protected, fields[index])
+    end
+  end
 end
 
 if report ~= (redis.call('HGET', reports, pod) or '') then
@@ -42,7 +47,7 @@ if report ~= (redis.call('HGET', reports, pod) or '') then
   end
 end
 local added = 0
-for index = 14, #ARGV do
+for index = 13, #ARGV do
   added = added + redis.call('HSET', registry, ARGV[index], '')
 end
 
@@ -77,11 +82,6 @@ if release ~= '' and not is_listed then
 end
 
 -- Users may have stored an ACL that lacks the commands after `pcall`.
--- Until 0.8: the set `outdated`, with its key and argument. The preload of 0.6.0 reads it before it adds a schedule.
-if outdated_names ~= '' then
-  redis.call('ZADD', outdated, now + timeout, outdated_names)
-  redis.pcall('PEXPIRE', outdated, timeout)
-end
 if registry_ttl ~= '0' then
   redis.pcall('PEXPIRE', registry, registry_ttl)
 end
@@ -89,5 +89,5 @@ if changes + added > 0 then
   redis.pcall('XADD', stream, 'MAXLEN', 1, '*', 'pod', pod)
   redis.pcall('PEXPIRE', stream, remembered)
 end
-return {others, added, tonumber(redis.pcall('HLEN', registry)) or 0, tonumber(redis.pcall('HLEN', queues)) or 0,
+return {added, tonumber(redis.pcall('HLEN', registry)) or 0, tonumber(redis.pcall('HLEN', queues)) or 0,
   listed, tonumber(redis.call('GET', changed_at)) or 0}

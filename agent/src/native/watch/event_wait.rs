@@ -1,6 +1,6 @@
-//! Lets the guard sleep until something happens in a queue or in a pod.
+//! Lets the watch sleep until something happens in a queue or in a pod.
 //!
-//! Between two ticks, each poll would read the same. So the guard blocks in `XREAD` on the events of the queues, and on
+//! Between two ticks, each poll would read the same. So the leader blocks in `XREAD` on the events of the queues, and on
 //! a stream to which a pod adds an entry when it has changed. The entries only end the wait: the next poll reads all.
 
 use std::time::Duration;

@@ -32,12 +32,12 @@ const POD_RETENTION_MS: i64 = 3_600_000;
 /// Time after the last heartbeat for which an app can count as starting, in milliseconds.
 const STARTING_TIMEOUT_MS: i64 = 4_000;
 
-static SCRIPT: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("../announce.lua")));
+static SCRIPT: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("announce.lua")));
 
 /// What a heartbeat says of its pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Announcement {
-    /// Whether the app may be running its startups.
+    /// Whether the app may be running its startups. Until 0.9: otherwise an agent of 0.7.0 removes their flags.
     pub is_starting: bool,
     /// Whether the pod is expected to stay as it is.
     pub is_steady: bool,
@@ -45,7 +45,8 @@ pub(super) struct Announcement {
     pub report: String,
     /// Queues that the app's processes have opened.
     pub queues: BTreeSet<String>,
-    /// Whether the preload protects the schedules in a rollout. `None` while that is unknown.
+    /// Whether the preload protects the schedules in a rollout. `None` while that is unknown. Until 0.9: otherwise a
+    /// leader of 0.7.0 restores schedules too.
     pub protects_schedules: Option<bool>,
     pub release: Option<Release>,
 }
@@ -57,8 +58,6 @@ pub(crate) struct Reply {
     pub releases_changed_at: i64,
     /// Whether they have different timetables.
     has_conflict: bool,
-    /// Number of other pods whose apps are in their startups. Only a pod that starts itself counts them.
-    pub other_starting_pods: u64,
     /// Length of the leader's list of queues.
     pub listed_queues: usize,
     registered_queues: usize,
@@ -220,13 +219,10 @@ impl Heartbeat<'_> {
         };
 
         let mut call = SCRIPT.prepare_invoke();
-        // Until 0.8: the key `outdated`, which the preload of 0.6.0 reads before it adds a schedule.
-        call.key(&["pods", "since", "starting", "notes"].map(|name| keys.agent_key(name)))
+        call.key(&["pods", "starting", "notes"].map(|name| keys.agent_key(name)))
             .key(keys.registry_key())
             .key(list)
-            .key(
-                &["changes", "protected", "releases", "outdated"].map(|name| keys.agent_key(name)),
-            );
+            .key(&["changes", "protected", "releases"].map(|name| keys.agent_key(name)));
         call.arg(pod.identity.environment.hash())
             .arg(&pod.identity.uid)
             .arg(u8::from(*is_starting))
@@ -238,34 +234,20 @@ impl Heartbeat<'_> {
             .arg(protection)
             .arg(POD_TIMEOUT_MS);
         let member = |release: &Release| serde_json::json!(release).to_string();
-        let release = release.as_ref();
-        // Until 0.8: the last of these arguments, which is the member of that set.
-        call.arg(release.map_or_default(member))
-            .arg(self.listed.map_or_default(member))
-            .arg(
-                release
-                    .and_then(Release::outdated_member)
-                    .unwrap_or_default(),
-            );
+        call.arg(release.as_ref().map_or_default(member))
+            .arg(self.listed.map_or_default(member));
         if self.registers {
             call.arg(queues);
         } else {
             call.arg(queues.first());
         }
         let written = call.invoke_async(&mut client.connection).await;
-        let (
-            other_starting_pods,
-            added_queues,
-            registered_queues,
-            listed_queues,
-            members,
-            releases_changed_at,
-        ) = written.map_err(|error| client.error(&error))?;
+        let (added_queues, registered_queues, listed_queues, members, releases_changed_at) =
+            written.map_err(|error| client.error(&error))?;
         let members: Vec<String> = members;
         Ok(Reply {
             releases_changed_at,
             has_conflict: Releases::parse(&members).conflict(),
-            other_starting_pods,
             listed_queues,
             registered_queues,
             added_queues,

@@ -1,19 +1,14 @@
-//! Guard of native schedules, which are repeatable jobs of `BullMQ`.
+//! The leader's duty for the native schedules, which are repeatable jobs of `BullMQ`.
 //!
-//! During a rollout, pods of an older revision delete schedules that the newest revision has added. The guard restores
-//! them. It also removes old jobs, because `CabloyJS` keeps all of them.
+//! Nobody sees whether such a schedule fails. So each poll reads the schedules of all tenants, and updates their
+//! `results`. It also removes old jobs, because `CabloyJS` keeps all of them. The resource and `/status` call this duty
+//! the guard.
 //!
-//! * `lost_schedules` decides which schedules are missing. `session` restores them.
-//! * Each poll also updates the `results`, because they need the same snapshot of Redis.
-//! * `event_wait` delays the next poll until something happens, except during a `recent_move` of the queues.
-//! * [`heartbeat`] and [`startup_flags`] are the part that runs in each pod.
+//! `event_wait` delays the next poll until something happens, except during a `recent_move` of the queues.
 
 mod event_wait;
-pub mod heartbeat;
-mod lost_schedules;
 mod recent_move;
 mod session;
-pub mod startup_flags;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,33 +18,26 @@ use cabloy_engine::startup::RuntimeEnvironment;
 use cabloy_model::files::agent_config::{AgentFile, Guard as GuardConfig};
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::reports::agent_problem::Problem;
-use cabloy_model::reports::agent_status::{GuardStatus, ScheduleStatus};
+use cabloy_model::reports::agent_status::{AppStatus, GuardStatus, ScheduleStatus};
 use jiff::{SignedDuration, Timestamp};
 use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;
 
 use self::recent_move::RecentMove;
-use self::session::{GuardSession, Restored};
+use self::session::WatchSession;
 use super::results::{self, PollContext};
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};
-use super::schedules::state::{Missing, Revisions};
 use super::schedules::store::Keys;
 use crate::app::processes::Processes;
-use crate::bullmq::version::BullMqVersion;
 use crate::circuit_breaker::OptionalTask;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::pod::history::HistoryLog;
-use crate::redis::dial::Connection;
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::RoleConnections;
-use crate::redis::side_by_side;
 
-/// Interval between polls during a rollout.
-const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(250);
-
-/// Outside a rollout, each schedule of each tenant adds this to the pause between polls. It limits the load on Redis.
+/// Each schedule of each tenant adds this to the pause between polls. It limits the load on Redis.
 const INTERVAL_PER_SCHEDULE: Duration = Duration::from_millis(1);
 
 /// Maximum interval between polls.
@@ -64,15 +52,15 @@ const MAX_POLL_AGE: Duration = Duration::from_mins(5);
 /// Delay after a poll has found more than fits into memory. Each such poll reads up to the limit.
 const TOO_LARGE_PAUSE: Duration = Duration::from_mins(1);
 
-/// What the guard shows in `/status`. Each part is `None` while it is unknown.
+/// What the watch shows in `/status`. Each part is `None` while it is unknown.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GuardOutput {
+pub(crate) struct WatchOutput {
     pub status: Option<GuardStatus>,
     /// With the start of the poll that has read them.
     schedules: Option<(Instant, Arc<[ScheduleStatus]>)>,
 }
 
-impl GuardOutput {
+impl WatchOutput {
     /// Returns the native schedules as they are reported at `now`.
     pub(crate) fn schedules(&self, now: Timestamp) -> Option<Vec<ScheduleStatus>> {
         let (read_at, schedules) = self.schedules.as_ref()?;
@@ -96,35 +84,29 @@ fn next_tick(next: Timestamp, age: Duration, now: Timestamp) -> Timestamp {
     shifted.map_or(next, |shifted| shifted.min(now))
 }
 
-/// Duty that guards native schedules.
-pub(crate) struct Guard {
+/// Duty that watches the native schedules.
+pub(crate) struct ScheduleWatch {
     connections: Arc<RoleConnections>,
     environment: RuntimeEnvironment,
-    restored: Counter,
     trimmed: Counter,
     history: Arc<HistoryLog>,
     processes: tokio::sync::watch::Receiver<Processes>,
+    app: tokio::sync::watch::Receiver<AppStatus>,
     recent_move: RecentMove,
 }
 
-/// Whether this agent may still write as the leader.
-enum Lease {
-    Held,
-    Lost,
-}
-
-impl Duty for Guard {
-    const TASK: OptionalTask = OptionalTask::Guard;
+impl Duty for ScheduleWatch {
+    const TASK: OptionalTask = OptionalTask::Watch;
     const INTERVAL: Duration = Duration::from_secs(1);
     const NEEDS_READY_POD: bool = false;
-    type Output = GuardOutput;
-    type TermState = Option<GuardSession>;
+    type Output = WatchOutput;
+    type TermState = Option<WatchSession>;
 
     async fn round(
         &mut self,
         session: &mut Self::TermState,
         round: Round<'_>,
-    ) -> Report<GuardOutput> {
+    ) -> Report<WatchOutput> {
         let Some(config) = &round.loaded.file.guard else {
             *session = None;
             return Next::AfterEdit.into();
@@ -134,10 +116,10 @@ impl Duty for Guard {
         match self.connect_and_poll(config, session, round).await {
             Ok(report) => report,
             Err(error) => {
-                tracing::warn!(reason = error.reason(), %error, "native schedules are not guarded");
+                tracing::warn!(reason = error.reason(), %error, "native schedules are not watched");
                 // The state may be out of date when the server is available again.
                 *session = None;
-                not_guarded(&error)
+                not_watched(&error)
             }
         }
     }
@@ -149,15 +131,15 @@ impl Duty for Guard {
     }
 }
 
-impl Guard {
+impl ScheduleWatch {
     pub(crate) fn new(pod: &Pod) -> Self {
         Self {
             connections: Arc::clone(&pod.connections),
             environment: pod.identity.environment.clone(),
-            restored: pod.metrics.native_restored.clone(),
             trimmed: pod.metrics.native_trimmed.clone(),
             history: Arc::clone(&pod.history),
             processes: pod.processes.subscribe(),
+            app: pod.app.clone(),
             recent_move: RecentMove::default(),
         }
     }
@@ -165,27 +147,27 @@ impl Guard {
     async fn connect_and_poll(
         &self,
         config: &GuardConfig,
-        slot: &mut Option<GuardSession>,
+        slot: &mut Option<WatchSession>,
         round: Round<'_>,
-    ) -> Result<Report<GuardOutput>, ScheduleError> {
+    ) -> Result<Report<WatchOutput>, ScheduleError> {
         let mut client = RoleClient::open(&self.connections, round.loaded, &config.role).await?;
         let polled = self.poll(&mut client, config, slot, round).await;
         polled.map_err(|error| error.with_server(&client))
     }
 
-    /// Reads the queues, restores missing schedules, removes old data, and reads the results.
+    /// Reads the queues, removes old jobs, and reads the results.
     async fn poll(
         &self,
         client: &mut RoleClient<'_>,
         config: &GuardConfig,
-        slot: &mut Option<GuardSession>,
+        slot: &mut Option<WatchSession>,
         round: Round<'_>,
-    ) -> Result<Report<GuardOutput>, QueueError> {
+    ) -> Result<Report<WatchOutput>, QueueError> {
         let file = &round.loaded.file;
         let connection = &mut client.connection;
         let keys = Keys::new(config, file.app.framework);
 
-        // Two guards would overwrite each other's state, and end each other's terms.
+        // Two leaders would overwrite each other's state, and end each other's terms.
         let owners = Owners::read(connection, &keys.root(), file).await?;
         if let Some(other) = owners.active().find(|other| owners.is_older(other)) {
             return Err(QueueError::Shared(other.to_string()));
@@ -195,29 +177,27 @@ impl Guard {
             return Ok(guarded_by_partner(&partner.cluster));
         }
 
-        let revisions = &revisions(file, &self.environment);
+        let newest = &newest_revisions(file, &self.environment);
         // A session with other keys is freed before the new one loads, because both may be large.
         let current = slot.take().filter(|session| session.keys == keys);
         let session = match current {
             Some(session) => session,
-            None => GuardSession::load(connection, keys, round.term.token()).await?,
+            None => WatchSession::load(connection, keys, round.term.token()).await?,
         };
         let session = slot.insert(session);
         session.events.cancel();
 
         let read_at = Instant::now();
-        let mut snapshot = session.read_snapshot(connection, revisions).await?;
-        let missing = session.state.observe(&snapshot, revisions);
-        snapshot.drop_jobs();
-        let snapshot = &snapshot;
-        let restored = self.restore_missing(connection, session, &missing, snapshot.now, round);
-        if let Lease::Lost = restored.await? {
+        let snapshot = &session.observe(connection).await?;
+        if let Some(higher_token) = session.save(connection).await? {
+            tracing::debug!(
+                higher_token,
+                "the state is not saved: a newer leader has written"
+            );
+            round.elector.raise_min_token(higher_token);
             return Ok(Next::InNextTerm.into());
         }
 
-        session
-            .delete_ended_revisions(connection, snapshot, revisions)
-            .await?;
         if let Some(history) = config.history {
             if let Some(other) = owners.any_active() {
                 tracing::trace!(%other, "keeps old jobs: they may belong to another installation");
@@ -228,7 +208,7 @@ impl Guard {
             }
         }
 
-        let status = session.status(snapshot, revisions);
+        let status = session.status(snapshot, newest);
         let process = self.processes.borrow().reports.values().next().cloned();
         let context = PollContext {
             file,
@@ -238,15 +218,16 @@ impl Guard {
             keys: &session.keys,
             snapshot,
             state: &session.state,
-            revisions,
+            has_several_workloads: newest.len() > 1,
             process,
+            lacks_preload: self.app.borrow().healthy && !self.processes.borrow().have_connected(),
             history: &self.history,
             token: round.term.token(),
             move_start: self.recent_move.start(),
         };
         let results = results::watch(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
-        // An event on the other server of a move would not end the wait.
+        // Neither the end of an old pod nor an event on the other server of a move would end the wait.
         if !status.rolling && context.move_start.is_none() {
             session
                 .events
@@ -256,67 +237,16 @@ impl Guard {
         Ok(Report {
             next: next_poll(&status),
             problems: results.problems,
-            output: GuardOutput {
+            output: WatchOutput {
                 status: Some(status),
                 schedules: Some((read_at, results.schedules.into())),
             },
         })
     }
-
-    /// Restores the missing schedules, and saves the state.
-    async fn restore_missing(
-        &self,
-        connection: &mut Connection,
-        session: &mut GuardSession,
-        missing: &[Missing],
-        now: i64,
-        round: Round<'_>,
-    ) -> Result<Lease, QueueError> {
-        let shared = &*session;
-        let restores =
-            side_by_side::all(connection, missing, |mut connection, schedule| async move {
-                // The lease may have ended while the agent waited for Redis.
-                if !round.term.may_claim() {
-                    return Ok(None);
-                }
-                let restore = shared.restore(&mut connection, schedule, now, &self.restored);
-                Ok(Some(restore.await))
-            });
-        let restores = restores.await?;
-        for (schedule, restored) in missing.iter().zip(restores) {
-            match restored.transpose()? {
-                Some(Restored::Done(tick)) => session.record_restored(schedule, now, tick),
-                Some(Restored::Skipped) => {}
-                Some(Restored::Ended) => session.state.give_up(schedule),
-                Some(Restored::Fenced(higher_token)) => {
-                    tracing::debug!(
-                        higher_token,
-                        "stops restoring schedules: a newer leader has written"
-                    );
-                    round.elector.raise_min_token(higher_token);
-                    return Ok(Lease::Lost);
-                }
-                None => {
-                    tracing::debug!("stops restoring schedules: the lease has ended");
-                    return Ok(Lease::Lost);
-                }
-            }
-        }
-
-        if let Some(higher_token) = session.save(connection).await? {
-            tracing::debug!(
-                higher_token,
-                "the state is not saved: a newer leader has written"
-            );
-            round.elector.raise_min_token(higher_token);
-            return Ok(Lease::Lost);
-        }
-        Ok(Lease::Held)
-    }
 }
 
-/// Returns the revisions in the configuration.
-fn revisions(file: &AgentFile, environment: &RuntimeEnvironment) -> Revisions {
+/// Returns the newest revision of each workload.
+fn newest_revisions(file: &AgentFile, environment: &RuntimeEnvironment) -> BTreeSet<String> {
     let mut newest: BTreeSet<_> = file
         .revisions
         .iter()
@@ -327,31 +257,15 @@ fn revisions(file: &AgentFile, environment: &RuntimeEnvironment) -> Revisions {
         // Outside Kubernetes, the configuration does not describe revisions.
         newest.insert(environment.hash().to_owned());
     }
-    let all = file.revisions.keys().chain(&newest).cloned().collect();
-
-    let version = BullMqVersion::of(file.app.framework);
-    let taken_over = file
-        .schedules
-        .iter()
-        .filter_map(|schedule| schedule.takes_over.as_deref())
-        .map(|native| version.job_name(native))
-        .collect();
-    Revisions {
-        newest,
-        all,
-        taken_over,
-    }
+    newest
 }
 
 fn next_poll(status: &GuardStatus) -> Next {
-    if status.rolling {
-        return Next::Within(ROLLOUT_POLL_INTERVAL);
-    }
     let schedules = u32::try_from(status.schedules).unwrap_or(u32::MAX);
     Next::NotBefore((INTERVAL_PER_SCHEDULE * schedules).min(MAX_POLL_INTERVAL))
 }
 
-fn guarded_by_partner(partner: &str) -> Report<GuardOutput> {
+fn guarded_by_partner(partner: &str) -> Report<WatchOutput> {
     Report {
         problems: vec![Problem {
             reason: ProblemKind::NotWatched,
@@ -365,7 +279,7 @@ fn guarded_by_partner(partner: &str) -> Report<GuardOutput> {
     }
 }
 
-fn not_guarded(error: &ScheduleError) -> Report<GuardOutput> {
+fn not_watched(error: &ScheduleError) -> Report<WatchOutput> {
     let next = match error {
         ScheduleError::TooLarge(_) => Next::NotBefore(TOO_LARGE_PAUSE),
         _ => Next::AfterInterval,
@@ -374,7 +288,7 @@ fn not_guarded(error: &ScheduleError) -> Report<GuardOutput> {
         next,
         problems: vec![Problem {
             reason: ProblemKind::NotGuarded,
-            message: format!("native schedules are not guarded: {error}").into(),
+            message: format!("native schedules are not watched: {error}").into(),
             path: None,
         }],
         ..Report::default()
@@ -393,7 +307,7 @@ mod tests {
             (2, 3, 2, "the usual poll"),
             (45, 60, 0, "a slow poll"),
             (100, 10, 90, "the clock of Redis is behind"),
-            (400, 400, 100, "the guard hangs"),
+            (400, 400, 100, "the watch hangs"),
         ] {
             let next = now - SignedDuration::from_secs(late);
             let next = next_tick(next, Duration::from_secs(age), now);
