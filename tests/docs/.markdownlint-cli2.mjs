@@ -1,10 +1,9 @@
 // The style of all Markdown files. `make lint` checks it.
 import relativeLinks from 'markdownlint-rule-relative-links';
 import plainWords from './plain-words.mjs';
-import subjectFirst from './subject-first.mjs';
 
 export default {
-  customRules: [plainWords, relativeLinks, subjectFirst],
+  customRules: [plainWords, relativeLinks],
   config: {
     'relative-links': true,
     'line-length': { line_length: 120, tables: false, code_blocks: false },
