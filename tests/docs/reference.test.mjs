@@ -29,7 +29,7 @@ for (const [section, sources] of [
 
 // The agent's tests of the election and of moves log in with this ACL. This test also covers its other duties.
 test('the ACL allows each command that the code of the agent names', () => {
-  const [acl, sinceRedis74] = blocks('docs/reference/redis-acl.md');
+  const [acl, sinceRedis74] = blocks('docs/guides/redis.md').filter(it => it.code.includes('ACL SETUSER'));
   // Sentinels have their own users.
   const allowed = [...captures(acl.code + sinceRedis74.code, /\+(\w+)/g), 'sentinel'];
   const code = files('agent/src/*.lua', 'agent/src/*.rs', ':!agent/src/*tests.rs').map(it => read(it).split('mod tests {')[0]);

@@ -121,7 +121,8 @@ async fn inspect_server(connection: &Connection) -> Result<ServerInfo, NodeError
     })
 }
 
-/// Returns whether the server writes to disk before it acknowledges.
+/// Returns whether the server writes to disk before it acknowledges. Managed services often refuse `CONFIG GET`. The
+/// agents then assume that the server may lose its last writes.
 async fn writes_are_on_disk(connection: &Connection) -> RedisResult<bool> {
     let setting_is = async |name: &str, wanted: &str| {
         let mut command = redis::cmd("CONFIG");

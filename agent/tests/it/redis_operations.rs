@@ -317,7 +317,7 @@ async fn masters_in_another_region_elect() {
     leads_on(&term).await;
 }
 
-const ACL_PAGE: &str = include_str!("../../../docs/reference/redis-acl.md");
+const ACL_PAGE: &str = include_str!("../../../docs/guides/redis.md");
 
 /// Returns the documented permissions of the agent's Redis user, except those in `missing`.
 fn permissions_without(missing: &[&str]) -> String {
@@ -339,7 +339,11 @@ fn printed_commands() -> Vec<Vec<&'static str>> {
             .filter(|word| !word.is_empty())
             .collect()
     };
-    ACL_PAGE.split("redis-cli").skip(1).map(arguments).collect()
+    ACL_PAGE
+        .split("redis-cli ")
+        .skip(1)
+        .map(arguments)
+        .collect()
 }
 
 /// Does what the page says for this version, and nothing else.

@@ -494,7 +494,7 @@ problems! {
         WrongPassword: Error, Redis, Agent, RedisDown, Probe, [Blocks];
         /// The Redis user lacks a permission.
         ///
-        /// Give the user the permission that the message names. See `docs/reference/redis-acl.md`.
+        /// Give the user the permission that the message names. See `docs/guides/redis.md#permissions`.
         NoPermission: Error, Redis, Agent, RedisDown, None, [Blocks];
         /// A lock server is a read-only replica.
         ///
@@ -523,18 +523,18 @@ problems! {
         /// A lock server was restarted or emptied, and its data is not restored yet. It does not vote until then.
         ///
         /// Wait for the leader to restore it. A lock server with `appendonly yes` keeps its data over a restart. See
-        /// `docs/operate/backup.md#when-lock-servers-lose-data`.
+        /// `docs/guides/redis.md#when-lock-servers-lose-data`.
         LostMemory: Warning, Redis, Agent, WorkAtRisk, None;
         /// Too many lock servers lost their data at once. Some runs around that time may have run twice.
         ///
         /// Check the work of the runs around that time. A lock server needs `appendonly yes` and `appendfsync always`
-        /// to keep its data over a restart. See `docs/operate/backup.md#when-lock-servers-lose-data`.
+        /// to keep its data over a restart. See `docs/guides/redis.md#when-lock-servers-lose-data`.
         StateLost: Warning, Redis, Agent, WorkAtRisk, None;
         /// Most lock servers have lost their data, and some are unreachable. The election waits until all lock servers
         /// can be reached.
         ///
         /// Bring back the lock servers that the message names, or replace them in the resource. See
-        /// `docs/operate/backup.md#when-lock-servers-lose-data`.
+        /// `docs/guides/redis.md#when-lock-servers-lose-data`.
         MastersMissing: Warning, Redis, Agent, WorkAtRisk, None, [Blocks];
         /// The leader has not been able to use the server of a role for a minute.
         ///
@@ -595,7 +595,7 @@ problems! {
         /// stops reconciling the resource.
         ///
         /// Restore the file that the message names, or use the version of the operator that wrote it. Deleting the
-        /// ConfigMap loses data. See `docs/operate/backup.md#after-a-loss`.
+        /// ConfigMap loses data. See `docs/guides/redis.md#after-a-loss`.
         UnreadableFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A file of an agent is invalid.
         ///
@@ -685,7 +685,7 @@ problems! {
         /// history. Or its free memory is unknown, so the history does not grow.
         ///
         /// Read the cause in the message, and check the lock server's memory and the permissions of the Redis user. See
-        /// `docs/reference/runs.md#history` and `docs/reference/redis-acl.md`.
+        /// `docs/reference/runs.md#history` and `docs/guides/redis.md#permissions`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
         /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
         /// running, but may ignore parts of the resource, and `cabloy` refuses requests while it leads.
@@ -714,12 +714,12 @@ problems! {
         /// The leader cannot count the queues, or cannot remove their old jobs.
         ///
         /// Fix the error of Redis in the message, or allow the command that it names. See
-        /// `docs/reference/redis-acl.md`. If it says that only some queues are counted, raise
+        /// `docs/guides/redis.md#permissions`. If it says that only some queues are counted, raise
         /// `agent.resources.limits.memory`.
         QueuesUnknown: Warning, Redis, Leader, WorkAtRisk, None;
         /// Redis does not allow counting the queues, and the resource does not ask for it.
         ///
-        /// If you want the numbers, allow the command that the message names. See `docs/reference/redis-acl.md`.
+        /// If you want the numbers, allow the command that the message names. See `docs/guides/redis.md#permissions`.
         QueuesNotCounted: Hint, Redis, Leader, None, None;
     }
     SchedulesHealthy {
@@ -805,7 +805,7 @@ problems! {
         ///
         /// If `app.name` is wrong, delete the resource, and apply it again with the right one.
         /// If the message says "too large", raise the agent's memory. Otherwise correct the
-        /// permissions of the Redis user. See `docs/reference/redis-acl.md` and
+        /// permissions of the Redis user. See `docs/guides/redis.md#permissions` and
         /// `docs/reference/limits.md#raise-the-memory`.
         NotGuarded: Warning, Schedules, Leader, WorkAtRisk, None;
         /// Some native schedules or app startups are not watched. The status lacks them, because a limit is
@@ -832,7 +832,7 @@ problems! {
         /// in Redis. It tries again each minute. A schedule that it cannot add holds back no other one.
         ///
         /// Fix the error in the message, such as invalid repeat options or a missing permission in Redis. See
-        /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule` and `docs/reference/redis-acl.md`.
+        /// `docs/guides/native-schedules.md#if-redis-loses-a-schedule` and `docs/guides/redis.md#permissions`.
         ScheduleMissing: Warning, Schedules, Leader, WorkAtRisk, None;
         /// A native schedule was taken over, but nothing stops it, so both schedules run. Only the preload can stop a
         /// native schedule.

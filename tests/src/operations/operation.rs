@@ -333,7 +333,7 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
     fn move_redis(&mut self, old_server: OldServer, operation: &mut Operation) {
         let mut lines = Vec::new();
         // If the only master loses its data or cannot hand its records over, runs may repeat, and `StateLost` says so
-        // for an hour: see docs/operate/backup.md, and rule M9 of the protocol.
+        // for an hour: see docs/guides/redis.md, and rule M9 of the protocol.
         // A restart can outlast the lease.
         let loses_records = matches!(
             old_server,
@@ -369,7 +369,7 @@ kubectl rollout undo deployment/shop-web --to-revision=$(printf '%s\n' $revision
             "redis-other",
             placement.main[0],
         ];
-        // If the only master loses its data, runs may repeat: see docs/operate/backup.md.
+        // If the only master loses its data, runs may repeat: see docs/guides/redis.md.
         if let [only] = placement.masters {
             servers.retain(|server| *server != placement.server_of(only));
         }

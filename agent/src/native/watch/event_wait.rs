@@ -30,6 +30,7 @@ pub(super) struct EventWait {
     /// A blocked connection serves no other command, so this one is not shared.
     connection: Option<(Server, Connection)>,
     /// Whether the server or its user lacks the command. Users have stored access control lists without it.
+    /// The guard then polls each second, and so sends more commands.
     is_refused: bool,
 }
 

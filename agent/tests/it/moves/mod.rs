@@ -82,7 +82,7 @@ impl World {
 
     /// Returns a client with a user that has only the permissions that the guide lists, and then `more`.
     fn user(&self, server: &Redis, port: u16, more: &[&str]) -> Value {
-        let guide = include_str!("../../../../docs/reference/redis-acl.md");
+        let guide = include_str!("../../../../docs/guides/redis.md");
         let (_, command) = guide.split_once("redis-cli ACL SETUSER shop").unwrap();
         let (rules, _) = command.split_once("```").unwrap();
         let rules = rules
