@@ -113,8 +113,8 @@ test('each alert links to its own section of the troubleshooting guide', () => {
   }
 });
 
-test('the monitoring guide lists each alert with its delay and severity', () => {
-  const rows = read('docs/operate/monitoring.md').matchAll(/^\| \[`(Cabloy\w+)`\].* \| (\d+) min \| (\w+) \|$/gm);
+test('the page of alerts lists each alert with its delay and severity', () => {
+  const rows = read('docs/operate/alerts.md').matchAll(/^\| \[`(Cabloy\w+)`\].* \| (\d+) min \| (\w+) \|$/gm);
   assert.deepEqual(
     [...rows].map(([, alert, minutes, severity]) => [alert, `${minutes}m`, severity]),
     alertsOf(usual.PrometheusRule).map(it => [it.alert, it.for, it.labels.severity]),

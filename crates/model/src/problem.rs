@@ -674,7 +674,7 @@ problems! {
         InvalidSigningKey: Warning, Pods, Agent, WorkAtRisk, None;
         /// Traces cannot be exported. The spans are dropped, and runs do not wait.
         ///
-        /// Check the collector and its address. See `docs/operate/monitoring.md#traces`.
+        /// Check the collector and its address. See `docs/operate/alerts.md#traces`.
         SpansNotExported: Warning, Schedules, Agent, WorkAtRisk, None;
         /// A receiver does not get its messages.
         ///

@@ -708,7 +708,7 @@ async fn the_record_survives_the_loss_of_annotations_and_of_its_config_map() {
     );
 }
 
-/// docs/operate/monitoring.md gives these commands.
+/// docs/operate/alerts.md gives these commands.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_can_turn_the_debug_log_of_the_agent_on_and_off() {
     let stage = Stage::set("debug-log").await;
