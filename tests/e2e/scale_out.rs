@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::cabloy_v4::{ROLLOUT, await_injection, shop_manifest, start_database};
 use crate::cli::User;
 
-const GUIDE: &str = include_str!("../../docs/guides/scale-out.md");
+const GUIDE: &str = include_str!("../../docs/guides/queues.md");
 const AUTOSCALING: &str = include_str!("../../examples/autoscaling.yaml");
 
 const QUEUE: &str = "fx-probe.busy";

@@ -280,7 +280,7 @@ local function add_list(queue, root, list)
         return
     end
     -- Workers take from the end. Before version 5, a marker there wakes them for delayed jobs.
-    -- Jobs with a priority or `lifo` pass it.
+    -- Jobs with a priority or `lifo` pass it. If 200 or more of them wait, the marker counts as a job.
     for _, member in ipairs(read({}, 'LRANGE', root .. list, '-200', '-1')) do
         if member == '0' or string.sub(member, 1, 2) == '0:' then
             jobs = jobs - 1

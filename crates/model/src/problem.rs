@@ -546,26 +546,26 @@ problems! {
         /// holds more than caches, rate limits or broadcasts.
         ///
         /// Set `maxmemory-policy noeviction`, and move a role that holds only caches to another server. `cabloy redis`
-        /// prints the edit. See `docs/guides/scale-out.md#give-a-role-its-own-redis`.
+        /// prints the edit. See `docs/guides/queues.md#give-a-role-its-own-redis`.
         RedisEvicts: Warning, Redis, Leader, WorkAtRisk, Load;
         /// The memory of a server is nearly full. It is above 80 % of `maxmemory`. The warning ends 10 percentage
         /// points below that. A server that evicts only caches and rate limits may be full.
         ///
         /// Delete failed jobs with `cabloy remove`, keep fewer finished jobs, or move the largest
         /// role. `cabloy redis` prints the edit. See
-        /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
+        /// `docs/guides/queues.md#give-a-role-its-own-redis`.
         RedisFull: Warning, Redis, Leader, WorkAtRisk, Load;
         /// A server has used most of its CPU time for ten minutes. The average is above 70 % of one core. The warning
         /// ends 10 percentage points below that.
         ///
         /// Move role `queue` if scripts take most of that time, and otherwise a role that holds only caches.
-        /// `cabloy redis` prints the edit. See `docs/guides/scale-out.md#give-a-role-its-own-redis`.
+        /// `cabloy redis` prints the edit. See `docs/guides/queues.md#give-a-role-its-own-redis`.
         RedisBusy: Warning, Redis, Leader, WorkAtRisk, Load;
         /// A server has nearly as many clients as it accepts. Their number is above 80 % of `maxclients`. The warning
         /// ends 10 percentage points below that.
         ///
         /// Raise `maxclients`, or move role `queue`. `cabloy redis` prints the edit. See
-        /// `docs/guides/scale-out.md#give-a-role-its-own-redis`.
+        /// `docs/guides/queues.md#give-a-role-its-own-redis`.
         RedisCrowded: Warning, Redis, Leader, WorkAtRisk, Load;
         /// Another resource uses the same keys. The field `app.sharedWith` does not name it. The agents remove no
         /// old job, and take over no native schedule.
@@ -699,17 +699,17 @@ problems! {
         QueueStuck: Warning, App, Leader, WorkAtRisk, None;
         /// Jobs of a queue or their attempts fail, and none has succeeded for five minutes.
         ///
-        /// Fix the cause, and retry the jobs that have failed. See `docs/reference/queues.md#failed-jobs`.
+        /// Fix the cause, and retry the jobs that have failed. See `docs/guides/queues.md#failed-jobs`.
         JobsFailing: Warning, App, Leader, WorkAtRisk, None, [Urgent];
         /// A job has lost its worker at least twice. It may end the app's process, for example for lack of memory.
         ///
         /// Let it fail with `cabloy cancel QUEUE JOB`. Then fix the cause and retry the job, or remove it. See
-        /// `docs/reference/queues.md#jobs-that-stall-or-hang`.
+        /// `docs/guides/queues.md#jobs-that-stall-or-hang`.
         JobStalling: Warning, App, Leader, WorkAtRisk, None, [Urgent, EndsPods];
         /// A job runs for over five minutes, and other jobs have waited that long behind it.
         ///
         /// A long job may be normal. If it hangs, restart its pod. See
-        /// `docs/reference/queues.md#jobs-that-stall-or-hang`.
+        /// `docs/guides/queues.md#jobs-that-stall-or-hang`.
         LongJob: Hint, App, Leader, None, None, [Caution];
         /// The leader cannot count the queues, or cannot remove their old jobs.
         ///
