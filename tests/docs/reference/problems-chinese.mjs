@@ -48,7 +48,7 @@ export const LONGER_ADVICE = {
   SchedulePaused: '`pauseOnFailure` 暂停了它。排除故障后，请手动执行一次，或者编辑这个任务。',
   NotGuarded:
     '如果 `app.name` 写错了，请删除资源，改用正确的名字重新提交。如果提示信息中有“too large”，请调大 agent 的内存。否则请改正 Redis 用户的权限。',
-  NotWatched: '状态中缺少这些任务或启动项，因为达到了数量上限，或者它们由另一份资源守护。暂停对它们也无效。迁移队列期间，如果 leader 无法读取另一台服务器，它也会指出正在等待的手动执行。',
+  NotWatched: '状态中缺少这些任务或启动项，因为达到了数量上限，或者它们由另一份资源守护。暂停对它们也无效。搬迁队列期间，如果 leader 无法读取另一台服务器，它也会指出正在等待的手动执行。',
   SchedulesRestored:
     '应用已重新添加提示信息中列出的任务。这期间的调度已经丢失；如果队列被清空过，等待中的作业也已丢失。这条警告在一分钟后消失。如果丢失的调度很重要，请用 `cabloy run` 执行一次。',
   ScheduleMissing:
@@ -59,7 +59,7 @@ export const LONGER_ADVICE = {
   NameConflict: '清单使用了 agent 需要的名称或端口。请给提示中的对象改名。如果是端口，请给该容器换一个端口；容器并不监听它时，删除声明即可。',
   ConfigMapConflict: 'Pod 需要一个 ConfigMap，但别人已经创建了同名的对象。请给那个 ConfigMap 或 CabloyCluster 改名。',
   OtherDatabase:
-    '应用的数据不在资源指定的 Redis 数据库中。它的客户端留在原处，应用继续提供服务。请把提示信息末尾的内容写进资源，这不会迁移任何数据。如果想换一台服务器，请之后再修改资源。如果想放弃这些数据，请改为在角色中写 `move: None`。',
+    '应用的数据不在资源指定的 Redis 数据库中。它的客户端留在原处，应用继续提供服务。请把提示信息末尾的内容写进资源，这不会搬迁任何数据。如果想换一台服务器，请之后再修改资源。如果想放弃这些数据，请改为在角色中写 `move: None`。',
   UpdateAvailable: '请对工作负载运行 `kubectl rollout restart`。这会更新 agent，除非 `agent.update` 是 `Manual`。',
   AwaitingRedis: '新指定的服务器没有响应，可能仍在启动。两分钟后原因会变为 `RedisTestFailed`。请启动服务器，或者改正地址。服务器响应后，修改会自动继续。',
   MoveUndecided:
