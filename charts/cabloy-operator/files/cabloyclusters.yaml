@@ -1783,8 +1783,8 @@ spec:
                       type: string
                     timeout:
                       description: |-
-                        Deadline of a run. No other attempt starts before it. Default: shortly before the next tick, from 5m to 24h.
-                        With `onTimeout: Retry`, 5m.
+                        Deadline of each attempt. Until then, a retry waits for the result of the attempt. Default: shortly before the
+                        next tick, from 5m to 24h. With `onTimeout: Retry`, 5m.
                       maxLength: 20
                       nullable: true
                       type: string

@@ -597,9 +597,11 @@ problems! {
         /// Restore the file that the message names, or use the version of the operator that wrote it. Deleting the
         /// ConfigMap loses data. See `docs/guides/redis.md#after-a-loss`.
         UnreadableFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
-        /// A file of an agent is invalid.
+        /// An agent cannot use one of its files. The file comes from a Secret, or the operator has written it.
         ///
-        /// Restore or correct the file that the message names.
+        /// If the message names an address or a certificate, correct that in your Secret. Do not edit the operator's
+        /// files. Instead, revert your last edit of the resource, or update the agents if they are too old for that
+        /// edit. See `docs/operate/upgrade.md#4-update-the-agents`.
         InvalidFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A Secret that an agent needs is missing. Or it lacks a key.
         ///

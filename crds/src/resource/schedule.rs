@@ -88,8 +88,8 @@ pub struct Schedule {
     /// Maximum delay of a tick, to spread load. The same tick always has the same delay. Default 0s.
     #[x_kube(validation = between("0s", "24h"))]
     pub jitter: Option<Duration>,
-    /// Deadline of a run. No other attempt starts before it. Default: shortly before the next tick, from 5m to 24h.
-    /// With `onTimeout: Retry`, 5m.
+    /// Deadline of each attempt. Until then, a retry waits for the result of the attempt. Default: shortly before the
+    /// next tick, from 5m to 24h. With `onTimeout: Retry`, 5m.
     #[x_kube(validation = between("1s", "24h"))]
     pub timeout: Option<Duration>,
     /// What happens to a run that passes its deadline without a result. Default `Fail`.

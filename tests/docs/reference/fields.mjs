@@ -9,6 +9,7 @@ import { code, table } from './table.mjs';
  * @property {string} [type]
  * @property {string} [description]
  * @property {string[]} [required]
+ * @property {Schema[]} [anyOf]
  * @property {Record<string, Schema>} [properties]
  * @property {Schema} [items]
  * @property {Schema} [additionalProperties]
@@ -54,6 +55,13 @@ function marked([name, schema]) {
 const meaningOf = schema => schema.description?.replace(/\sDefault:\snone\./, '') ?? '';
 
 /**
+ * Returns whether a field must be written. If it has a former name, the schema accepts either name with `anyOf`.
+ * @param {string} name
+ * @param {Schema} holder
+ */
+const isRequired = (name, holder) => [holder, ...(holder.anyOf ?? [])].some(it => it.required?.includes(name));
+
+/**
  * Returns the rows of a field and of all fields in it.
  * @param {[string, Schema]} field
  * @param {Schema} parent
@@ -66,7 +74,7 @@ function rows(field, parent, prefix, seen) {
   const path = prefix + marked(field);
   if (/^redis\.(roles\.\*\.)?$/.test(prefix) && OF_CONNECTION.includes(name)) return [];
 
-  const required = entry(parent).required?.includes(name) ? 'Required. ' : '';
+  const required = isRequired(name, entry(parent)) ? 'Required. ' : '';
   const meaning = required + meaningOf(schema);
   const inner = children(schema);
   if (inner.length === 0) return [[code(path), meaning]];

@@ -18,6 +18,8 @@ export const LONGER_ADVICE = {
   StartupProbeTooShort: 'Operator 不会修改这个工作负载。请按提示信息中的数值设置 `failureThreshold`，或缩短该启动任务的 `timeout`。',
   StartupBypassed: `${STAYS_AN_HOUR}请在应用日志中查找失败的请求，并重试失败的作业。`,
   SuspensionLost: `${STAYS_AN_HOUR}如果任务仍不应执行，请再次运行 \`cabloy suspend NAME\`。发布时不要使用 \`kubectl replace --force\`。`,
+  InvalidFile:
+    '如果提示信息指出的是地址或证书，请在你的 Secret 中改正它。不要编辑 Operator 写入的文件，而应撤销对资源的上一次修改；如果 agent 太旧，不支持那次修改，请更新 agent。',
   Unreachable: `${NO_READY_POD}否则请检查主机、端口和网络策略。`,
   Timeout:
     '某个锁服务器卡顿，或距离太远。如果提示信息给出了往返时间，请写 `agent.election.ttl: 10s`，或改用更近的服务器。否则请检查 Redis 的负载和域名解析。',
