@@ -17,6 +17,14 @@ updates:
     groups:
       frameworks: {patterns: ["vona*", "egg-born-*"]}
       tools: {patterns: ["*"]}
+  - package-ecosystem: gomod
+    directories: [/bench/go, /tests/tools/kube, /tests/tools/otlp]
+    schedule: {interval: weekly}
+    ignore:
+      # Kubernetes moves together with its `replace` lines, and with COMPILED_VERSION in tests/src/tools.rs.
+      - dependency-name: "k8s.io/*"
+    groups:
+      modules: {patterns: ["*"]}
   - package-ecosystem: github-actions
     directory: /
     schedule: {interval: weekly}

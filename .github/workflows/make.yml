@@ -20,17 +20,17 @@ jobs:
       # Only one job can write a cache. e2e-tests builds the most, including the last release.
       SAVES_CACHE: ${{ github.ref == 'refs/heads/main' && (inputs.target == 'lint' || inputs.target == 'e2e-tests') }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # Tests build earlier releases.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with: {go-version: "1.27", cache-dependency-path: tests/tools/kube/go.sum}
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: git config --global safe.directory '*'
       # Installs the version and the components of rust-toolchain.toml. Make installs Debian's packages.
@@ -40,7 +40,7 @@ jobs:
         with:
           shared-key: ${{ env.CACHE }}
           save-if: ${{ env.SAVES_CACHE }}
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v6
         id: tools
         with:
           # The storage of Buildah does not survive an archive.
@@ -51,7 +51,7 @@ jobs:
       - run: make "$TARGET"
         env:
           TARGET: ${{ inputs.target }}
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v6
         if: env.SAVES_CACHE == 'true' && steps.tools.outputs.cache-hit != 'true'
         with:
           path: |

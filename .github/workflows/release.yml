@@ -25,17 +25,17 @@ jobs:
           - {runner: macos-15-intel, parts: cli}
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         if: contains(matrix.parts, 'chart')
       # Linux builds in Docker. No build uses a cache, so that a release depends only on its sources.
       - run: rustup toolchain install
         if: runner.os == 'macOS'
       - run: make dist PARTS='${{ matrix.parts }}'
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: |
@@ -57,14 +57,14 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       TAG: ${{ github.ref_name }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with: {path: target/dist, merge-multiple: true}
-      - uses: sigstore/cosign-installer@v4.0.0
-      - uses: actions/setup-node@v5
+      - uses: sigstore/cosign-installer@v4.1.4
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       - run: sudo apt-get update && sudo apt-get install --yes buildah
       # Buildah, Helm and Cosign read this login too.
       - run: docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
