@@ -34,6 +34,9 @@ function borrow(client, borrower, gate, onBypass) {
   /** @type {Twin | undefined} */
   let twin;
   let stopWaiting = () => {};
+  // When a managed server announces a maintenance, ioredis 6 replaces socket and connector, and so drops the gate.
+  // Without these notices, the client reconnects when that server closes the connection.
+  if (client.options.maintNotifications) client.options.maintNotifications = 'disabled';
 
   const removeHook = () => {
     if (ownHook) Object.defineProperty(client, 'sendCommand', ownHook);

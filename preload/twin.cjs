@@ -48,6 +48,9 @@ const sendDirectly = (client, command, stream) =>
 const isKeyEvent = (event, args) =>
   MESSAGE_EVENTS.includes(event) && /^__key(space|event)@/.test(String(args[event.startsWith('p') ? 1 : 0]));
 
+/** @type {(client: any) => boolean} With RESP3, which ioredis 6 prefers, a subscriber still takes all commands. */
+const isInSubscriberMode = ({ condition }) => Boolean(condition && condition.subscriber) && condition.protocol !== 3;
+
 /** @type {(command: any, send: () => void) => void} */
 const inContextOf = (command, send) =>
   (contexts.get(command) || new AsyncResource('cabloy.command')).runInAsyncScope(send);
@@ -90,7 +93,11 @@ class Twin {
   open() {
     if (this.connection) return this.connection.ready;
     const { switchover } = this.borrower;
-    const connection = new OldConnection(this.client, switchover.fromOptions, {
+    const { condition, options } = this.client;
+    const server = { ...switchover.fromOptions };
+    // After a reconnect, ioredis 6 selects the app's last database in its handshake, which the twin does not get.
+    if (condition && condition.select !== options.db) server.db = condition.select;
+    const connection = new OldConnection(this.client, server, {
       onError: error => this.member.warn(switchover.from, error),
       onLost: error => this.onLost(connection, error),
     });
@@ -192,8 +199,8 @@ class Twin {
     const { name, type, isRead } = kindOf(command);
     // No command blocks or subscribes inside MULTI.
     if (type === 'subscription' && (!this.transaction || name === 'quit')) return this.sendToBoth(connection, command);
-    const { subscriber } = this.client.condition || {};
-    if (this.member.sharesChannels && subscriber) return sendDirectly(this.client, command);
+    // Only the client's own connection has subscribed, so only it knows which commands to refuse.
+    if (this.member.sharesChannels && isInSubscriberMode(this.client)) return sendDirectly(this.client, command);
     if (type === 'blocking' && !this.transaction) {
       const blocking = blockingReads.get(command) || BlockingRead.of(command, name);
       if (blocking) return this.sendStep(connection, command, blocking);
@@ -277,6 +284,8 @@ class Twin {
    */
   sendStep(connection, command, blocking) {
     blockingReads.set(command, blocking);
+    // The command gets the reply to a step. ioredis 6 converts that of XREAD by the protocol in which it came.
+    if (command.setReplyContext) command.setReplyContext(connection.redis.condition);
     const current = { command };
     this.current = current;
     const [name, ...args] = blocking.nextStep();

@@ -8,7 +8,7 @@ use cabloy_testkit::process::child_command;
 
 use super::*;
 
-const IOREDIS: [&str; 2] = ["ioredis", "ioredis-4"];
+const IOREDIS: [&str; 3] = ["ioredis", "ioredis-4", "ioredis-6"];
 
 /// Runs a script with two new servers. `library` is a variable, and the package that it names.
 fn assert_passes(script: &str, args: &[u64], library: (&str, &str)) -> Result<()> {
@@ -37,7 +37,7 @@ fn assert_passes(script: &str, args: &[u64], library: (&str, &str)) -> Result<()
 }
 
 #[test]
-fn the_preload_keeps_its_rules_with_both_versions_of_ioredis() -> Result<()> {
+fn the_preload_keeps_its_rules_with_each_version_of_ioredis() -> Result<()> {
     for ioredis in IOREDIS {
         assert_passes("switchover/preload.js", &[], ("IOREDIS", ioredis))?;
     }
@@ -46,7 +46,10 @@ fn the_preload_keeps_its_rules_with_both_versions_of_ioredis() -> Result<()> {
 
 #[test]
 fn the_function_of_the_guide_connects_also_with_a_url_in_a_secret() -> Result<()> {
-    assert_passes("connect.js", &[], ("IOREDIS", "ioredis"))
+    for ioredis in ["ioredis", "ioredis-6"] {
+        assert_passes("connect.js", &[], ("IOREDIS", ioredis))?;
+    }
+    Ok(())
 }
 
 #[test]
@@ -59,11 +62,11 @@ fn the_drain_keeps_its_rules_with_each_version_of_bullmq() -> Result<()> {
 }
 
 fn assert_no_difference(first_seed: u64, seeds: u64) -> Result<()> {
-    let count = seeds / 2;
-    for (ioredis, first) in IOREDIS.into_iter().zip([first_seed, first_seed + count]) {
+    let count = seeds.div_ceil(IOREDIS.len() as u64);
+    for (index, ioredis) in (0..).zip(IOREDIS) {
         assert_passes(
             "differential/main.js",
-            &[first, count],
+            &[first_seed + index * count, count],
             ("IOREDIS", ioredis),
         )?;
     }
@@ -72,7 +75,7 @@ fn assert_no_difference(first_seed: u64, seeds: u64) -> Result<()> {
 
 #[test]
 fn an_app_sees_the_same_without_the_preload_with_it_and_across_a_switchover() -> Result<()> {
-    assert_no_difference(0, 150)
+    assert_no_difference(0, 225)
 }
 
 #[test]
