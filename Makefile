@@ -87,7 +87,7 @@ e2e-operations: build ## Does each kind of everyday operation once on the node.
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts scale-out files oldest-kubernetes newest-kubernetes ipv6 old-redis others \
-	election engine any-pod nights releases cut-nodes chaos moves operations operations-cabloy4 operations-vona operations-generic \
+	simulator chaos moves operations operations-cabloy4 operations-vona operations-generic \
 	operations-nodes file-version private-names newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
@@ -127,18 +127,8 @@ nightly-newest-kubernetes: build
 	CABLOY_KUBERNETES=1.37.4 $(ignored) --profile nightly platforms::
 nightly-ipv6: build
 	CABLOY_IPV6=1 $(ignored) --profile nightly platforms::
-nightly-election:
-	$(MAKE) --no-print-directory sim SEEDS=100000 FROM=$(NIGHT)000000
-nightly-engine:
-	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ENGINE=1
-nightly-any-pod:
-	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 ANY_POD=1
-nightly-nights:
-	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 NIGHTS=1
-nightly-releases:
-	$(MAKE) --no-print-directory sim SEEDS=20000 FROM=$(NIGHT)000000 RELEASES=1
-nightly-cut-nodes:
-	$(MAKE) --no-print-directory sim SEEDS=5000 FROM=$(NIGHT)000000 CUT_NODES=1
+nightly-simulator:
+	$(MAKE) --no-print-directory new-seeds SIM_MINUTES=60 SEED=$(NIGHT)
 nightly-chaos:
 	$(MAKE) --no-print-directory chaos MINUTES=5 SEED=$(NIGHT)
 nightly-moves:
