@@ -24,7 +24,7 @@ const WORKER: &str = "shop-worker";
 fn deployment(name: &str, replicas: u32, more: &Value) -> Value {
     let mut container = json!({
         "name": "app", "image": "nest-app:1",
-        "resources": {"limits": {"memory": "256Mi"}},
+        "resources": {"limits": {"memory": "350Mi"}},
         "securityContext": {"runAsNonRoot": true, "readOnlyRootFilesystem": true},
         "volumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],
     });
@@ -299,7 +299,7 @@ async fn the_app_survives_its_commands(stage: &Testbed, mei: &User<'_>) {
     for name in ["export", "rows"] {
         let said = mei.expect(&["run", name], 1, "CommandOutOfMemory").await;
         assert!(
-            said.contains("of the container's limit of 256 MiB"),
+            said.contains("of the container's limit of 350 MiB"),
             "{said}"
         );
     }

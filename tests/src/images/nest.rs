@@ -17,6 +17,9 @@ const PARTS: [&str; 4] = ["src", "tsconfig.json", "package.json", "package-lock.
 
 /// Returns the tar file of `docker.io/library/nest-app:1`. It starts through pnpm under tini, without root.
 ///
+/// It has pnpm 10, because the tests need a package manager that is the container's first Node.js process. pnpm 12 is a
+/// native program, and pnpm 11 would first install the packages again that npm has installed.
+///
 /// # Errors
 /// Fails if the packages cannot be installed, or if the image cannot be built.
 pub fn app() -> Result<PathBuf> {

@@ -3,10 +3,10 @@ import { Column, DataSource, DataSourceOptions, Entity, MigrationInterface, Prim
 @Entity('orders')
 export class Order {
   @PrimaryGeneratedColumn()
-  id: number;
+  id!: number;
 
   @Column()
-  cents: number;
+  cents!: number;
 }
 
 class CreateOrders1700000000000 implements MigrationInterface {

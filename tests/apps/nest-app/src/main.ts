@@ -7,10 +7,10 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { Queue } from 'bullmq';
 import { RedisStore } from 'connect-redis';
 import session from 'express-session';
-import Redis from 'ioredis';
+import { createClient } from 'redis';
 import { Repository } from 'typeorm';
-import { Order } from './data-source';
-import { ShopModule } from './shop.module';
+import { Order } from './data-source.js';
+import { ShopModule } from './shop.module.js';
 
 @Controller()
 class OrderController {
@@ -56,7 +56,8 @@ function closeWhileDraining(_request: unknown, response: ServerResponse, next: (
 async function bootstrap() {
   const app = await NestFactory.create(AppModule);
   app.use(closeWhileDraining);
-  const store = new RedisStore({ client: new Redis(process.env.SESSION_URL) });
+  const client = await createClient({ url: process.env.SESSION_URL }).on('error', console.error).connect();
+  const store = new RedisStore({ client });
   app.use(session({ store, secret: 'shop', resave: false, saveUninitialized: false }));
   app.enableShutdownHooks();
   await app.listen(3000);

@@ -4,8 +4,8 @@ import { NestFactory } from '@nestjs/core';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Job } from 'bullmq';
 import { Repository } from 'typeorm';
-import { Order } from './data-source';
-import { ShopModule } from './shop.module';
+import { Order } from './data-source.js';
+import { ShopModule } from './shop.module.js';
 
 @Processor('mails')
 class MailProcessor extends WorkerHost {
