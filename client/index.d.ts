@@ -160,7 +160,7 @@ export function createGuard(options?: GuardOptions): Guard;
 export function createMemoryStore(options?: { /** Maximum number of remembered runs. Default 10000. */ maxEntries?: number }): Store;
 
 export interface RedisStoreOptions {
-  /** Client of ioredis 4 or 5. */
+  /** Client of ioredis 4, 5 or 6. */
   client: { eval(script: string, keys: number, ...args: string[]): Promise<any> };
   /** Prefix of all keys. Default `{cabloy-agent}:`. */
   prefix?: string;

@@ -27,14 +27,15 @@ fn script(name: &str) -> PathBuf {
 #[test]
 #[ignore = "e2e"]
 fn the_client_passes_its_own_tests_on_each_node() {
-    // `preload` contains koa and the ioredis of `CabloyJS` 4. `redlock` contains a newer ioredis.
+    // `preload` contains koa and the ioredis of `CabloyJS` 4. `redlock` contains ioredis 5, and `nest-app` 6.
     let v4 = npm::modules("preload");
     let newer = npm::modules("libraries/redlock");
+    let newest = npm::modules("apps/nest-app");
     let dir = tempfile::TempDir::with_prefix("cabloy-client-").unwrap();
     let runs = [
         ("node12", vec![&v4]),
         ("node20", vec![&v4, &newer]),
-        ("node24", vec![&v4, &newer]),
+        ("node24", vec![&v4, &newer, &newest]),
     ]
     .map(|(node, modules)| {
         let redis = Redis::start();
