@@ -18,7 +18,8 @@ const METHOD: &str = "The *slowest command* is what users feel: the longest time
     includes the agent's wait of 10 s before the copy. The two pods run as processes on loopback, with real agents, \
     preload, ioredis and Redis, and with the operator's decisions. They take turns under a lock, and check a sign-in, \
     a cached row, counters, a limiter and broadcasts against a server that never moves. The keys are cached values of \
-    100 bytes with a time to live. An edit without a switchover, as with `app.sharedWith`, copies no key.";
+    100 bytes with a time to live. In an edit without a switchover, as with `app.sharedWith`, an agent copies the \
+    keys while old and new pods use different servers.";
 
 /// Number of keys that one script writes.
 const BATCH: u32 = 1_000;

@@ -393,14 +393,14 @@ texts! {
         [" 毫秒", " 秒", " 分钟", " 小时", " 天"];
     every: "every ", "每 ";
     edit_test: "Edit of Redis: [test] > rollout > move > verify",
-        "修改 Redis：[测试] > 滚动更新 > 迁移 > 核对";
+        "修改 Redis：[测试] > 滚动更新 > 搬迁 > 核对";
     edit_switch: "Edit of Redis: test > [rollout] > move > verify",
-        "修改 Redis：测试 > [滚动更新] > 迁移 > 核对";
+        "修改 Redis：测试 > [滚动更新] > 搬迁 > 核对";
     edit_move: "Edit of Redis: test > rollout > [move] > verify",
-        "修改 Redis：测试 > 滚动更新 > [迁移] > 核对";
+        "修改 Redis：测试 > 滚动更新 > [搬迁] > 核对";
     edit_verify: "Edit of Redis: test > rollout > move > [verify]",
-        "修改 Redis：测试 > 滚动更新 > 迁移 > [核对]";
-    jobs_moved: "Role {0}: {1} of {2} jobs moved", "角色 {0}：已迁移 {1}/{2} 个作业";
+        "修改 Redis：测试 > 滚动更新 > 搬迁 > [核对]";
+    jobs_moved: "Role {0}: {1} of {2} jobs moved", "角色 {0}：已搬迁 {1}/{2} 个作业";
     switched_over: "Role {0} switched from {1} to {2} in a pause of {3} ms, with {4} copied keys",
         "角色 {0} 已从 {1} 切换到 {2}，暂停 {3} 毫秒，复制了 {4} 个键";
     switched_without_data: "Role {0} switched to {1} without the keys on {2}",

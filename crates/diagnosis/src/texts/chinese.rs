@@ -38,8 +38,8 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::RollingOut => "正在滚动更新",
         ProblemKind::RolloutFailed => "滚动更新失败",
         ProblemKind::RolloutPending => "等待重启 Pod",
-        ProblemKind::MovingData => "正在迁移数据",
-        ProblemKind::DataNotMoved => "数据无法迁移",
+        ProblemKind::MovingData => "正在搬迁数据",
+        ProblemKind::DataNotMoved => "数据无法搬迁",
         ProblemKind::StartupPending => "启动任务等待中",
         ProblemKind::StartupRunning => "启动任务进行中",
         ProblemKind::StartupFailed => "启动任务失败",
@@ -188,7 +188,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::WorkloadRefused => "请在策略或配额中放行 agent 的容器，或者设置 agent.resources。",
         Kind::PortUnclear => "请在 app.port 中写明应用的端口。",
-        Kind::OtherDatabase => "请把消息末尾的几行写进资源，这不会迁移任何数据。",
+        Kind::OtherDatabase => "请把消息末尾的几行写进资源，这不会搬迁任何数据。",
         Kind::DatabaseIgnored => "请在 Redis 连接的 db 中写明要使用的数据库。",
         Kind::RemovedByDeploy => "请删掉资源清单中的空键，或者使用服务端应用。",
         Kind::NotGuaranteed => "请在 agent.resources 中写上相同的 requests 和 limits。",
@@ -214,9 +214,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "请用 kubectl describe pod 查看原因，并发布修复后的版本。只有这次发布没有提高 fileVersion 时，才可以回滚。"
         }
         Kind::RolloutPending => "把 rollout.onRedisChange 设为 Restart 即可重启 Pod。",
-        Kind::MovingData => "迁移结束之前，请不要删除旧服务器。",
+        Kind::MovingData => "搬迁结束之前，请不要删除旧服务器。",
         Kind::DataNotMoved => {
-            "请排除故障。只有提示给出命令时，才确认或放弃迁移。不要删除旧服务器。"
+            "请排除故障。只有提示给出命令时，才确认或放弃搬迁。不要删除旧服务器。"
         }
         Kind::StartupFailed => {
             "如果某次尝试因超时、内存不足或 Pod 结束而被终止，请先等数据库执行完该语句；在迁移工具中释放它的锁，\
@@ -269,7 +269,10 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
             "这段时间的任务可能执行了两次，请检查。开启 appendonly 可以在重启后保留数据。"
         }
         Kind::NoLeader | Kind::NotReported => "请检查 Redis、启动任务和应用的健康状况。",
-        Kind::UnreadableFile | Kind::InvalidFile => "请恢复或改正提示中的文件。",
+        Kind::UnreadableFile => "请恢复或改正提示中的文件。",
+        Kind::InvalidFile => {
+            "如果提示指出了地址或证书，请在你的 Secret 中改正。否则请撤销对资源的上一次修改，或者更新 agent。"
+        }
         Kind::MissingSecret => {
             "请按提示创建或改正 Secret 中的键。kubelet 可能需要一两分钟才会挂载它。"
         }
