@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::store::RestoreLog;
+use cabloy_model::reports::agent_status::RestoredScheduleStatus;
+use serde::{Deserialize, Serialize};
+
 use crate::bullmq::schedule::{JobTemplate, ScheduleJob};
 use crate::bullmq::version::BullMqVersion;
-use serde::{Deserialize, Serialize};
 
 /// Time after the date of its last heartbeat for which a pod counts as running, in milliseconds.
 pub const POD_TIMEOUT_MS: i64 = 10_000;
@@ -118,6 +119,16 @@ impl Snapshot {
             .get(hash)
             .is_some_and(|heartbeat| at.saturating_sub(*heartbeat) < POD_TIMEOUT_MS)
     }
+}
+
+/// Log of restored schedules. `preload/schedule-store.cjs` writes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct RestoreLog {
+    /// Number of restored schedules.
+    #[serde(rename = "put_back")]
+    pub restored: u64,
+    /// Last restored schedules, newest first.
+    pub last: Vec<RestoredScheduleStatus>,
 }
 
 /// Observed state of a queue.

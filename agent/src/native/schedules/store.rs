@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_model::enums::Framework;
 use cabloy_model::files::agent_config::Guard;
-use cabloy_model::reports::agent_status::RestoredScheduleStatus;
 use parking_lot::Mutex;
 use redis::AsyncCommands as _;
 use redis::{Pipeline, RedisResult};
@@ -50,16 +49,6 @@ const QUEUE_FIELD_PREFIX: &str = "queue ";
 
 /// Members of a sorted set with their scores.
 type Scores = Vec<(String, i64)>;
-
-/// Log of restored schedules. `preload/schedule-store.cjs` writes it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct RestoreLog {
-    /// Number of restored schedules.
-    #[serde(rename = "put_back")]
-    pub restored: u64,
-    /// Last restored schedules, newest first.
-    pub last: Vec<RestoredScheduleStatus>,
-}
 
 /// Builds the names of the queues' keys, and of the agents' keys beside them.
 #[derive(Clone, Debug, PartialEq, Eq)]
