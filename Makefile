@@ -47,7 +47,7 @@ e2e-tests:
 e2e-simulator:
 	@$(call each-part-of,e2e-simulations e2e-models)
 e2e-features:
-	@$(call each-part-of,e2e-core e2e-apps)
+	@$(call each-part-of,e2e-core e2e-variants e2e-apps)
 e2e-timing:
 	@$(call each-part-of,e2e-latency e2e-soak)
 
@@ -65,8 +65,12 @@ FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
 # upgrade from the last release, one story of deploys, one of native work, and the main job on the node. These are the others.
 OTHER_APPS = test(/^(beans|shutdown|warm_up|getting_started|images|knex_app|nest_app|vona_project)::/) | test(/^apps::(adoption|backlog|guard|idle|last_release|moves|startups|takeover)::/) \
 	| test(/^preload::(failover|locks|real_app|vona_app)::/) | test(the_example_for_egg) | test(mixed_releases)
+# The gate has a switchover, a migration, and chaos on one version of Redis. These tests vary them.
+VARIANTS = test(/^(defaults|migrations)::/) | test(/^switchover::(failures|keys|old_servers)::/) | test(nothing_is_lost_on_)
 e2e-core: build build-release ## Runs the features that need no real app, chaos, the upgrade, and three stories with apps.
-	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS))'
+	$(ignored) --profile e2e -E '$(FEATURES) - ($(OTHER_APPS)) - ($(VARIANTS))'
+e2e-variants: build ## Runs the rarer cases of switchovers and migrations, and chaos on further versions of Redis.
+	$(ignored) --profile e2e -E '($(FEATURES)) & ($(VARIANTS))'
 e2e-apps: build build-vona-project ## Runs the other tests with real apps or on the node.
 	$(ignored) --profile e2e -E '($(FEATURES)) & ($(OTHER_APPS))'
 # These two need a machine that does nothing else.
@@ -84,6 +88,10 @@ e2e-prometheus: build
 LANES ?= $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -ge 4 ] && echo 2 || echo 1)
 e2e-operations: build ## Does each kind of everyday operation once on the node.
 	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each --lanes $(LANES)
+# The gate does one operation of each family. For example, a killed leader stands for a deleted and an evicted one.
+e2e-main-operations: build
+	tests/repeat-after-clock-step.sh target/debug/cabloy-operations --each \
+		--only deploy,roll-back,edit,move-redlock,move-queue,restart-redis,kill-operator,kill-leader,app-fails
 
 # The parts of the night. They draw new seeds, and SEED=… repeats a night.
 NIGHTLY = dist helm argo-cd argo-rollouts scale-out files oldest-kubernetes newest-kubernetes ipv6 old-redis others \
@@ -91,7 +99,7 @@ NIGHTLY = dist helm argo-cd argo-rollouts scale-out files oldest-kubernetes newe
 	operations-nodes file-version private-names newest-cabloy4 newest-vona each-world each-operation model
 NIGHT := $(or $(SEED),$(shell date +%s))
 .PHONY: test-unit test-integration test-node $(E2E_TESTS) e2e-tests e2e-simulator e2e-simulations e2e-models \
-	e2e-core e2e-apps e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
+	e2e-core e2e-variants e2e-apps e2e-main-operations e2e-latency e2e-soak e2e-alerts e2e-prometheus e2e-operations nightly-parts $(NIGHTLY:%=nightly-%)
 nightly: ## Runs the variants of the long tests, and new seeds. Takes hours.
 	@echo "nightly: SEED=$(NIGHT)"
 	@SEED=$(NIGHT) $(each-of) $(NIGHTLY:%=nightly-%)
