@@ -7,7 +7,7 @@ const fs = require('fs');
 const MAX_MESSAGE = 300;
 
 /** Versions in which the project's tests have found all interfaces. */
-const TESTED = 'Vona 5.0.280 and CabloyJS 4.30.12';
+const TESTED = 'Vona 5.0.280, the Vona of cabloy 5.1.343, and CabloyJS 4.30.12';
 
 /** The guarantee that depends on each part. The names of the parts are in the reports to the agent. */
 const LOSSES = {

@@ -59,3 +59,33 @@ fn runs_for(target: &Target, tenant: &str) -> bool {
         Target::Http(_) | Target::Command(_) | Target::WarmUp(_) => tenant.is_empty(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn only_a_bean_runs_for_several_tenants() {
+        let bean = |tenants: Value| json!({"bean": {"path": "/", "module": "shop", "name": "bill", "tenants": tenants}});
+        let broadcast = json!({"broadcast": {
+            "role": "io", "channel": "c", "module": "shop", "broadcastName": "bill", "subdomain": "north",
+        }});
+        for (target, expected) in [
+            (bean(json!("All")), vec!["", "north", "south"]),
+            (bean(json!("Default")), vec![""]),
+            (bean(json!(["", "south"])), vec!["", "south"]),
+            (broadcast, vec!["north"]),
+            (
+                json!({"http": {"path": "/bill", "method": "POST"}}),
+                vec![""],
+            ),
+        ] {
+            let parsed = serde_json::from_value(target.clone()).unwrap();
+            let mut tenants = vec!["", "north", "south"];
+            tenants.retain(|tenant| runs_for(&parsed, tenant));
+            assert_eq!(tenants, expected, "{target}");
+        }
+    }
+}
