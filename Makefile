@@ -131,8 +131,8 @@ nightly-oldest-kubernetes: build
 	CABLOY_KUBERNETES=1.30.3 $(ignored) --profile nightly platforms::
 # conda-forge lacks this version, so it is compiled from tests/tools/kube.
 nightly-newest-kubernetes: build
-	CABLOY_KUBERNETES=1.37.4 target/debug/cabloy-test-cluster prepare --suite e2e
-	CABLOY_KUBERNETES=1.37.4 $(ignored) --profile nightly platforms::
+	CABLOY_KUBERNETES=1.38.0 target/debug/cabloy-test-cluster prepare --suite e2e
+	CABLOY_KUBERNETES=1.38.0 $(ignored) --profile nightly platforms::
 nightly-ipv6: build
 	CABLOY_IPV6=1 $(ignored) --profile nightly platforms::
 nightly-simulator:

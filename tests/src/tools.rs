@@ -21,7 +21,7 @@ const DOWNLOADED_VERSION: &str = "1.34.3";
 const VERSION_VARIABLE: &str = "CABLOY_KUBERNETES";
 
 /// Version of the compiled Kubernetes. `tests/tools/kube/go.mod` must require the same version.
-const COMPILED_VERSION: &str = "1.37.4";
+const COMPILED_VERSION: &str = "1.38.0";
 
 /// Compiled programs that are links to one multi-call binary.
 const COMPONENTS: [&str; 5] = [
