@@ -30,7 +30,10 @@ mod switchovers;
 mod workload_problems;
 mod workload_revisions;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use cabloy_crds::resource::DeletionPolicy;
 use cabloy_model::{
@@ -48,7 +51,6 @@ pub use adoption::adoption_advice;
 pub use agent_resources::is_quota_used_up;
 pub use app_port::{UndeclaredPort, undeclared_ports};
 pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
-pub(crate) use boot_config_map::{has_preload, wanted_clients};
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::{FLAT_KEYS, check_named_keys};
@@ -64,6 +66,7 @@ use cabloy_model::object_names::{
 
 use self::secret_names::SecretNames;
 use crate::{
+    boot::Boot,
     error::ValidationError,
     injected_fields::InjectedFields,
     limits::MAX_FILES,
@@ -283,11 +286,14 @@ pub fn build(
 }
 
 /// Returns the boot `ConfigMap` of each workload, as it is after these plans.
+///
+/// If one is unreadable, nothing shows that all workloads keep other settings than the resource has. Then this returns
+/// none.
 fn boots_after<'a>(
     workloads: &[(WorkloadRef, WorkloadPlan)],
-    new_boots: &'a [ConfigMap],
+    new_boots: &[ConfigMap],
     observed: &'a ObservedState,
-) -> Vec<&'a ConfigMap> {
+) -> Vec<Cow<'a, Boot>> {
     let boot_of = |(reference, plan): &(WorkloadRef, WorkloadPlan)| {
         let name = match plan {
             WorkloadPlan::Apply { patch, .. } => {
@@ -295,10 +301,18 @@ fn boots_after<'a>(
             }
             WorkloadPlan::Skip(_) => observed.live(reference)?.boot()?,
         };
-        let new = new_boots.iter().find(|boot| boot.name_any() == name);
-        new.or_else(|| observed.config_maps.get(name))
+        let stored = &observed.config_maps;
+        match new_boots.iter().find(|boot| boot.name_any() == name) {
+            Some(new) => Some(Boot::read(new).map(Cow::Owned)),
+            None if stored.contains_key(name) => Some(stored.boot(name).map(Cow::Borrowed)),
+            None => None,
+        }
     };
-    workloads.iter().filter_map(boot_of).collect()
+    workloads
+        .iter()
+        .filter_map(boot_of)
+        .collect::<Option<Vec<_>>>()
+        .unwrap_or_default()
 }
 
 /// Returns the claimed workloads that the resource no longer lists, or whose owner forbids the injected fields.

@@ -26,23 +26,20 @@ const NO_TOKEN_VOLUME: &str = "cabloy-no-token";
 pub const SCRIPT_SINCE_0_5: &str = "schedule-rules.cjs";
 
 /// Returns the roles whose prefix the preload of a Vona app replaces. Up to 0.4.0, it does so for each with sentinels.
-pub(crate) fn fixed_prefixes(
-    boot: &ConfigMap,
-    connections: Vec<RoleConnection>,
-) -> BTreeSet<String> {
+pub(crate) fn fixed_prefixes(boot: &ConfigMap, connections: &[RoleConnection]) -> BTreeSet<String> {
     let files = boot.data.as_ref();
     if files.is_some_and(|files| files.contains_key(SCRIPT_SINCE_0_5)) {
         return BTreeSet::new();
     }
     connections
-        .into_iter()
+        .iter()
         .filter(|connection| {
             matches!(
                 connection.client.endpoint,
                 ClientEndpoint::Known(Endpoint::Sentinel { .. })
             )
         })
-        .map(|connection| connection.role)
+        .map(|connection| connection.role.clone())
         .collect()
 }
 

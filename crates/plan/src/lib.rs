@@ -9,9 +9,10 @@
 //! 4. [`build`] renders `ConfigMaps` and injected fields.
 
 mod adopted_clients;
-mod boot_connections;
+mod boot;
 mod build;
 mod config_map_refs;
+mod config_maps;
 mod env_from;
 mod error;
 mod former;
@@ -42,6 +43,7 @@ pub use build::{
     pods_in_the_way, pods_on_old_server, progress, refusal_hint, undeclared_ports,
     unfollowed_roles,
 };
+pub use config_maps::ConfigMaps;
 pub use env_from::env_config_maps;
 pub use error::{ValidationError, instead};
 pub use former::SCRIPT_SINCE_0_5;

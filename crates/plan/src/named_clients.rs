@@ -112,7 +112,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{build::wanted_clients, validate::tests::sound};
+    use crate::{boot::Boot, validate::tests::sound};
 
     #[test]
     fn without_a_default_connection_only_the_listed_roles_have_clients() {
@@ -123,7 +123,7 @@ mod tests {
             json!({ "framework": "cabloy4" }),
             json!({ "framework": "vona", "configMerge": true }),
         ] {
-            let clients = wanted_clients(&sound(&json!({ "app": app, "redis": redis })));
+            let clients = Boot::wanted(&sound(&json!({ "app": app, "redis": redis }))).clients;
             assert_eq!(
                 clients.keys().collect::<Vec<_>>(),
                 ["cache", "redlock"],

@@ -16,11 +16,11 @@ use cabloy_model::{
     reports::{agent_status::AgentStatus, termination::Termination},
 };
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
 use crate::{
-    boot_connections::{self, BootClients},
+    boot::Boot,
+    config_maps::ConfigMaps,
     pod::AgentPod,
     workload::{LiveWorkload, WorkloadRef},
 };
@@ -80,6 +80,14 @@ pub struct UngatedPod {
     pub is_ending: bool,
 }
 
+/// Boot `ConfigMap` of pods that exist or will be created.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UsedBoot<'a> {
+    pub boot: &'a Boot,
+    /// Whether any of the pods has ever been ready.
+    pub was_ready: bool,
+}
+
 /// State of all objects related to a resource.
 #[derive(Clone, Debug, Default)]
 pub struct ObservedState {
@@ -100,7 +108,7 @@ pub struct ObservedState {
     /// Revisions without the injected fields. They are read only if a startup task gates the pods.
     pub ungated: BTreeMap<WorkloadRef, Vec<UngatedRevision>>,
     /// `ConfigMaps` of the resource.
-    pub config_maps: BTreeMap<String, ConfigMap>,
+    pub config_maps: ConfigMaps,
     /// The agents' current configuration.
     pub agent_file: Option<AgentFile>,
     /// Token for a file that has none yet. Only the operator draws one.
@@ -126,19 +134,18 @@ pub struct ObservedState {
 }
 
 impl ObservedState {
-    /// Returns the connections in each of these boot `ConfigMaps`.
+    /// Returns the connections in each of these boot `ConfigMaps` that exists. An unreadable one has none.
     pub(crate) fn connections<'a>(
         &self,
         boots: impl Iterator<Item = &'a str>,
-    ) -> BTreeMap<&'a str, Vec<RoleConnection>> {
-        let boots: BTreeSet<_> = boots.collect();
-        let read = |boot: &'a str| {
-            Some((
-                boot,
-                boot_connections::connections(self.config_maps.get(boot)?),
-            ))
-        };
-        boots.into_iter().filter_map(read).collect()
+    ) -> BTreeMap<&'a str, &[RoleConnection]> {
+        boots
+            .filter(|name| self.config_maps.contains_key(*name))
+            .map(|name| match self.config_maps.boot(name) {
+                Some(boot) => (name, boot.connections.as_slice()),
+                None => (name, [].as_slice()),
+            })
+            .collect()
     }
 
     /// Returns the boot `ConfigMaps` that pods use or will use, and whether any of these pods has ever been ready.
@@ -160,10 +167,15 @@ impl ObservedState {
         boots
     }
 
-    /// Returns the Redis clients of the pods that exist or will be created.
-    pub(crate) fn used_clients(&self) -> Vec<BootClients> {
-        let read = |(boot, was_ready)| BootClients::read(self.config_maps.get(boot)?, was_ready);
-        self.used_boots().into_iter().filter_map(read).collect()
+    /// Returns the Redis settings of the pods that exist or will be created.
+    pub(crate) fn used_settings(&self) -> Vec<UsedBoot<'_>> {
+        self.used_boots()
+            .into_iter()
+            .filter_map(|(name, was_ready)| {
+                let boot = self.config_maps.boot(name)?;
+                Some(UsedBoot { boot, was_ready })
+            })
+            .collect()
     }
 
     /// Returns the pods of a workload that are not terminating, newest first, and then the evicted ones.

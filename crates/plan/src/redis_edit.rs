@@ -357,15 +357,11 @@ fn searches(wanted: &ValidatedCluster, observed: &ObservedState) -> Vec<Unverifi
 
 /// Returns the connections of pods that have been ready. So a revert needs no test while such a pod exists.
 fn working_connections(observed: &ObservedState) -> Vec<RoleConnection> {
-    let ready = observed
-        .used_boots()
-        .into_iter()
-        .filter(|(_, was_ready)| *was_ready)
-        .map(|(boot, _)| boot);
     observed
-        .connections(ready)
-        .into_values()
-        .flatten()
+        .used_settings()
+        .iter()
+        .filter(|used| used.was_ready)
+        .flat_map(|used| used.boot.connections.clone())
         .collect()
 }
 

@@ -25,8 +25,8 @@ use serde_json::{Value, json};
 
 use self::servers::Servers;
 use crate::{
-    boot_connections,
-    build::{RUNNER, has_preload},
+    boot::{Boot, has_preload},
+    build::RUNNER,
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,
@@ -56,32 +56,32 @@ pub struct KeptSettings {
     pub advice: String,
 }
 
-/// Plans the removal from a workload. `boot` is the `ConfigMap` that it names, with its scripts.
+/// Plans the removal from a workload. `map` is the boot `ConfigMap` that it names, with its scripts.
 ///
 /// # Errors
 /// A file cannot be written as JSON.
 pub fn plan_removal(
     identity: &ClusterRef,
     (reference, live): (&WorkloadRef, &LiveWorkload),
-    boot: Option<&ConfigMap>,
+    map: Option<&ConfigMap>,
     policy: Option<DeletionPolicy>,
     observed: &ObservedState,
 ) -> serde_json::Result<Removal> {
     if policy == Some(DeletionPolicy::Withdraw) || live.refuses_injection() || live.is_copy() {
         return Ok(Removal::Everything);
     }
-    let file = boot.and_then(boot_connections::boot_file);
-    let (Some(boot), Some(file), Some(fields)) = (boot, file, InjectedFields::of(live, boot))
-    else {
+    let boot = map.and_then(Boot::read);
+    let (Some(map), Some(boot), Some(fields)) = (map, boot, InjectedFields::of(live, map)) else {
         return Ok(Removal::Everything);
     };
+    let file = &boot.file;
     if !has_preload(file.framework)
-        || runs_without_preload((reference, live), &file, &fields, observed)
+        || runs_without_preload((reference, live), file, &fields, observed)
     {
         return Ok(Removal::Everything);
     }
 
-    let Some(servers) = Servers::in_use(boot, &file, &fields, observed) else {
+    let Some(servers) = Servers::in_use(&boot, &fields, observed) else {
         return Ok(Removal::AwaitsSwitchover);
     };
     let finds_its_data = file.roles.is_empty()
@@ -90,7 +90,7 @@ pub fn plan_removal(
         return Ok(Removal::Everything);
     }
 
-    let mut data = boot.data.clone().unwrap_or_default();
+    let mut data = map.data.clone().unwrap_or_default();
     for name in RUNNER
         .map(|(name, _)| name)
         .into_iter()
@@ -99,7 +99,7 @@ pub fn plan_removal(
         data.remove(name);
     }
     let mut settings: Value = serde_json::from_str(&data[BOOT_FILE])?;
-    remove_agent(&mut settings, &file, observed);
+    remove_agent(&mut settings, file, observed);
     servers.write(&mut settings, &mut data)?;
     data.insert(BOOT_FILE.to_owned(), to_text(&settings)?);
 

@@ -18,7 +18,8 @@ use cabloy_model::{
     switchover::Stage,
 };
 use cabloy_plan::{
-    AgentPod, ClusterRef, LiveWorkload, ObservedState, PollResult, RedisEdit, WorkloadRef,
+    AgentPod, ClusterRef, ConfigMaps, LiveWorkload, ObservedState, PollResult, RedisEdit,
+    WorkloadRef,
 };
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -469,7 +470,7 @@ fn other_clusters<'a>(
         .collect()
 }
 
-fn config_maps(stores: &Stores, identity: &ClusterRef) -> BTreeMap<String, ConfigMap> {
+fn config_maps(stores: &Stores, identity: &ClusterRef) -> ConfigMaps {
     stores
         .config_maps
         .of_cluster(&identity.namespace, &identity.name)

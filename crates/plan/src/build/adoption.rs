@@ -17,11 +17,8 @@ use cabloy_crds::resource::redis::DataMove;
 use cabloy_model::{
     adoption::{ClientState, ClientStates, ClientsReport, EarlierSettings, KeptClient},
     enums::Framework,
-    files::agent_config::BootFile,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE},
-    object_names::CLUSTER_LABEL,
     redis_client::RedisClient,
-    redis_edit::{RoleConnection, named_paths},
     role_contents::VONA_ROLES,
     role_move::MovedData,
 };
@@ -30,11 +27,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 
 pub use self::advice::adoption_advice;
-use super::boot_config_map::{boot_file, has_preload};
 use crate::{
     adopted_clients::AdoptedClients,
-    boot_connections,
-    injected_fields::InjectedFields,
+    boot::{Boot, has_preload},
     observed::ObservedState,
     validate::{ResolvedRole, ValidatedCluster, Workload},
     workload::LiveWorkload,
@@ -43,42 +38,7 @@ use crate::{
 /// Time in which one install creates all its objects.
 const INSTALL_TIME: SignedDuration = SignedDuration::from_mins(1);
 
-/// Settings of a boot `ConfigMap`. Their files have the paths that name their Secrets.
-struct Boot {
-    file: BootFile,
-    connections: Vec<RoleConnection>,
-    /// Whether a deleted resource has left it in a workload.
-    is_left_over: bool,
-}
-
 impl Boot {
-    fn read(map: &ConfigMap) -> Option<Self> {
-        let mut file = boot_connections::boot_file(map)?;
-        let fields = InjectedFields::read(map);
-        // Unlike the labels of the `ConfigMap`, its data cannot be edited.
-        let is_left_over = fields
-            .as_ref()
-            .is_some_and(|fields| fields.0["metadata"]["labels"][CLUSTER_LABEL].is_null());
-        let paths = fields.map_or_default(|fields| named_paths(&fields.0));
-        for earlier in file
-            .adoption
-            .iter_mut()
-            .flat_map(|adoption| adoption.clients.values_mut())
-        {
-            *earlier = earlier.with_paths(&paths);
-        }
-        Some(Self {
-            file,
-            connections: boot_connections::connections(map),
-            is_left_over,
-        })
-    }
-
-    fn role(&self, role: &str) -> Option<&RedisClient> {
-        let connection = self.connections.iter().find(|listed| listed.role == role);
-        connection.map(|connection| &connection.client)
-    }
-
     fn has_one_connection(&self) -> bool {
         self.file.framework == Framework::Vona && !self.file.config_merge
     }
@@ -97,7 +57,7 @@ impl Boot {
     }
 
     /// Returns the connection of each client that the resource configures.
-    fn clients(&self) -> BTreeMap<&str, &RedisClient> {
+    fn configured_clients(&self) -> BTreeMap<&str, &RedisClient> {
         let implied = VONA_ROLES.iter().filter(|_| self.has_one_connection());
         let implied = implied.filter_map(|name| Some((*name, self.default_connection()?)));
         let listed = self.file.roles.iter();
@@ -109,13 +69,13 @@ impl Boot {
     fn earlier_settings(&self, name: &str) -> Option<EarlierSettings> {
         let adoption = self.file.adoption.as_ref();
         if let Some(earlier) = adoption.and_then(|adoption| adoption.clients.get(name)) {
-            return Some(earlier.clone());
+            return Some(earlier.with_paths(&self.paths));
         }
         let over_default = || {
             let default = self.default_connection().cloned();
             default.map_or(EarlierSettings::Own, EarlierSettings::OwnOver)
         };
-        match self.clients().get(name) {
+        match self.configured_clients().get(name) {
             None => Some(over_default()),
             // Up to 0.6.0, the preload set only variables, which a client can ignore.
             Some(_) if adoption.is_none() && self.has_one_connection() => Some(over_default()),
@@ -145,13 +105,9 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
         return AdoptedClients::default();
     }
 
-    let wanted = Boot {
-        file: boot_file(validated),
-        connections: validated.connections(),
-        is_left_over: false,
-    };
+    let wanted = Boot::wanted(validated);
     let before = working_boot(validated, observed);
-    let known = known_states(before.as_ref(), observed);
+    let known = known_states(before, observed);
     let has_run = |workload| has_run(workload, validated, observed);
     let is_first_install = before.is_none() && !validated.workloads.iter().any(has_run);
 
@@ -159,17 +115,15 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
     let mounted = paths.map(|(mounted, named)| (named, mounted)).collect();
 
     let mut adopted = AdoptedClients::default();
-    for (name, client) in wanted.clients() {
-        let earlier = match &before {
+    for (name, client) in wanted.configured_clients() {
+        let earlier = match before {
             Some(before) => before.earlier_settings(name),
             None if is_first_install => None,
             None => Some(EarlierSettings::Own),
         };
         let Some(earlier) = earlier else { continue };
 
-        let earlier_role = before
-            .as_ref()
-            .and_then(|before| before.clients().remove(name));
+        let earlier_role = before.and_then(|before| before.configured_clients().remove(name));
         let is_edited = earlier_role.is_some_and(|role| role != client);
         let role = wanted.role(name).map_or(DEFAULT_CONNECTION, |_| name);
         if is_waived(validated, role, &earlier, is_edited) {
@@ -219,7 +173,7 @@ fn is_waived(
 }
 
 /// Returns the settings with which the app works. Pods that have been ready count first, and among equals the newest.
-fn working_boot(validated: &ValidatedCluster, observed: &ObservedState) -> Option<Boot> {
+fn working_boot<'a>(validated: &ValidatedCluster, observed: &'a ObservedState) -> Option<&'a Boot> {
     let used = observed.used_boots();
     // `kubectl replace` leaves no pod and no template with our fields.
     let file = observed.agent_file.as_ref();
@@ -229,13 +183,12 @@ fn working_boot(validated: &ValidatedCluster, observed: &ObservedState) -> Optio
     };
     observed
         .config_maps
-        .iter()
-        .filter(|(name, map)| used.contains_key(name.as_str()) || is_of_this_resource(map))
-        .filter_map(|(name, map)| Some((name, map, Boot::read(map)?)))
+        .boots()
+        .filter(|(name, map, _)| used.contains_key(name) || is_of_this_resource(map))
         .max_by_key(|(name, map, boot)| {
             // Times have whole seconds, and one reconcile writes kept settings after all others.
             let created = (&map.metadata.creation_timestamp, boot.is_left_over);
-            (used.get(name.as_str()), created)
+            (used.get(name), created)
         })
         .map(|(_, _, boot)| boot)
 }
@@ -334,10 +287,9 @@ fn have_all_reported(validated: &ValidatedCluster, observed: &ObservedState) -> 
 /// Returns whether nothing names another server for a client any more. Otherwise its data would move from there.
 fn is_at_rest(name: &str, observed: &ObservedState) -> bool {
     let servers: BTreeSet<_> = observed
-        .used_boots()
-        .into_keys()
-        .filter_map(|boot| Boot::read(observed.config_maps.get(boot)?))
-        .filter_map(|boot| boot.clients().get(name).map(|client| client.server()))
+        .used_settings()
+        .iter()
+        .filter_map(|used| Some(used.boot.configured_clients().get(name)?.server()))
         .collect();
     let is_moving = observed.agent_file.as_ref().is_some_and(|file| {
         let has_jobs = |data: &MovedData| matches!(data, MovedData::Jobs { .. });

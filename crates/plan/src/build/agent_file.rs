@@ -43,7 +43,7 @@ pub(super) fn agent_file(
     agent: &AgentSettings,
     observed: &ObservedState,
     moves: &RoleMoves,
-    names: &SecretNames,
+    names: &SecretNames<'_>,
     settings: &super::Settings,
 ) -> serde_json::Result<AgentFile> {
     let observed = &*resource_identity::without_foreign_tasks(&validated.identity, observed);
@@ -199,7 +199,7 @@ fn election(
     agent: &AgentSettings,
     observed: &ObservedState,
     installation: &Installation,
-    names: &SecretNames,
+    names: &SecretNames<'_>,
 ) -> Election {
     let masters: Vec<_> = validated
         .role(REDLOCK_ROLE)
@@ -217,7 +217,7 @@ fn election(
 }
 
 /// Returns the open moves. The paths of their old servers name their Secrets already.
-fn shared_moves(moves: &RoleMoves, names: &SecretNames) -> Vec<RoleMove> {
+fn shared_moves(moves: &RoleMoves, names: &SecretNames<'_>) -> Vec<RoleMove> {
     let mut open = moves.open.clone();
     for role_move in &mut open {
         role_move.to = names.shared(&role_move.to);

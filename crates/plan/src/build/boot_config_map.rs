@@ -5,14 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cabloy_crds::resource::redis::Role;
 use cabloy_model::{
-    enums::Framework,
-    files::{
-        agent_config::{BootFile, commands::CommandsFile, to_text},
-        format::Format,
-    },
-    names::{APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, LEADER_FILE, REDLOCK_ROLE},
+    files::agent_config::{commands::CommandsFile, to_text},
+    names::{BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, LEADER_FILE},
     object_names::{INJECTED_FIELDS, boot_prefix},
     switchover::{Borrowing, NamedClients},
     syntax::digest::hex,
@@ -20,7 +15,7 @@ use cabloy_model::{
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::fixed_prefixes::FixedPrefixes;
-use crate::named_clients::named_clients;
+use crate::boot::{Boot, has_preload};
 use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
 macro_rules! scripts {
@@ -143,51 +138,18 @@ impl BootConfig {
     }
 }
 
-/// Returns `boot.json` without the parts that depend on the state of the cluster.
-pub(super) fn boot_file(validated: &ValidatedCluster) -> BootFile {
-    BootFile {
-        format: Format,
-        app: validated.app.name.clone(),
-        framework: validated.app.framework,
-        roles: validated
-            .roles
-            .iter()
-            .map(|role| role.name.clone())
-            .collect(),
-        config_from: (0..validated.config_from.len())
-            .map(|index| format!("{APP_CONFIG_DIR}/{index}"))
-            .collect(),
-        config_merge: validated.config_merge,
-        repeats_failed_startups: validated.app.framework == Framework::Cabloy4
-            && validated.guard.is_some(),
-        adoption: None,
-        default_role: default_role(validated),
-        takes_over: validated
-            .schedules
-            .iter()
-            .filter_map(|schedule| schedule.takes_over.clone())
-            .collect(),
-        fixed_prefixes: None,
-        borrowing: None,
-    }
-}
-
-/// Returns the Redis clients that new pods have.
-pub(crate) fn wanted_clients(validated: &ValidatedCluster) -> NamedClients {
-    named_clients(&boot_file(validated), &validated.connections())
-}
-
 /// Renders the files that the app's processes read.
 pub(super) fn boot(
     validated: &ValidatedCluster,
     fixed: Option<&FixedPrefixes>,
 ) -> serde_json::Result<BootConfig> {
-    let mut file = boot_file(validated);
+    let Boot {
+        mut file, clients, ..
+    } = Boot::wanted(validated);
     file.fixed_prefixes = fixed.map(|fixed| fixed.roles.clone());
     if has_preload(validated.app.framework) {
         file.adoption = Some(validated.adopted.for_boot());
     }
-    let clients = wanted_clients(validated);
     if can_borrow(validated) {
         let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);
         file.borrowing = Some(Borrowing {
@@ -227,36 +189,4 @@ pub(super) fn stored_commands(boot: &ConfigMap) -> Option<CommandsFile> {
 /// Returns whether the app's processes can use another server than their own: that takes the preload and the agents.
 pub(super) fn can_borrow(validated: &ValidatedCluster) -> bool {
     has_preload(validated.app.framework) && validated.agent.is_some()
-}
-
-/// Returns a role of `CabloyJS` 4 that uses the connection `default` without changes.
-fn default_role(validated: &ValidatedCluster) -> Option<String> {
-    if validated.app.framework != Framework::Cabloy4 {
-        return None;
-    }
-
-    let sets_only_move = |role: &Role| {
-        let plain = Role {
-            data_move: role.data_move,
-            ..Role::default()
-        };
-        *role == plain
-    };
-    let written = &validated.spec.redis.roles;
-    let is_plain =
-        |name: &&String| *name != REDLOCK_ROLE && written.get(*name).is_none_or(sets_only_move);
-    validated
-        .roles
-        .iter()
-        .map(|role| &role.name)
-        .find(is_plain)
-        .cloned()
-}
-
-/// Returns whether apps of this framework read their configuration through the preload script.
-pub(crate) fn has_preload(framework: Framework) -> bool {
-    match framework {
-        Framework::Cabloy4 | Framework::Vona => true,
-        Framework::Generic => false,
-    }
 }

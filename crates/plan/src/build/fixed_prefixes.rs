@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use cabloy_model::enums::Framework;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use crate::{boot_connections, former, observed::ObservedState, validate::ValidatedCluster};
+use crate::{boot::Boot, former, observed::ObservedState, validate::ValidatedCluster};
 
 /// Roles whose prefix does not follow the app's configuration.
 #[derive(Debug, Default)]
@@ -32,27 +32,24 @@ pub(super) fn inherit(
     let used = observed.used_boots();
     let latest = observed
         .config_maps
-        .iter()
-        .filter_map(|(name, boot)| Some((name, boot, roles_of(boot)?)))
-        .max_by_key(|(name, boot, _)| (used.get(name.as_str()), &boot.metadata.creation_timestamp));
+        .boots()
+        .max_by_key(|(name, map, _)| (used.get(name), &map.metadata.creation_timestamp))
+        .map(|(name, map, boot)| (name, roles_of(map, boot)));
     match latest {
-        Some((name, _, roles)) if !roles.is_empty() => Some(FixedPrefixes {
+        Some((name, roles)) if !roles.is_empty() => Some(FixedPrefixes {
             roles,
-            source: Some(name.clone()),
+            source: Some(name.to_owned()),
         }),
         _ => Some(FixedPrefixes::default()),
     }
 }
 
-/// Returns `None` for another kind of `ConfigMap`.
-fn roles_of(boot: &ConfigMap) -> Option<BTreeSet<String>> {
-    let file = boot_connections::boot_file(boot)?;
-    match file.fixed_prefixes {
-        Some(roles) => Some(roles),
-        None if file.framework == Framework::Vona => {
-            let connections = boot_connections::connections(boot);
-            Some(former::fixed_prefixes(boot, connections))
+fn roles_of(map: &ConfigMap, boot: &Boot) -> BTreeSet<String> {
+    match &boot.file.fixed_prefixes {
+        Some(roles) => roles.clone(),
+        None if boot.file.framework == Framework::Vona => {
+            former::fixed_prefixes(map, &boot.connections)
         }
-        None => Some(BTreeSet::new()),
+        None => BTreeSet::new(),
     }
 }

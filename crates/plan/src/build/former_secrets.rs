@@ -24,7 +24,7 @@ pub(super) fn needed_files(
     moves: &RoleMoves,
     adopted: &AdoptedClients,
     file: Option<&AgentFile>,
-    names: &SecretNames,
+    names: &SecretNames<'_>,
 ) -> BTreeSet<String> {
     let left = moves
         .open

@@ -3,7 +3,7 @@
 //! A manifest may take its variables from them, and kubelet reads those whenever a container starts. So they change
 //! only together with the pods, and lose nothing that a manifest names.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use cabloy_model::{
     enums::Framework,
@@ -16,7 +16,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::{BuildError, config_map};
 use crate::{
-    boot_connections,
+    boot::Boot,
     config_map_refs::Reader,
     error::ValidationError,
     observed::ObservedState,
@@ -44,7 +44,7 @@ pub(super) struct RoleConfigMaps {
 pub(super) fn render(
     validated: &ValidatedCluster,
     observed: &ObservedState,
-    boots: &[&ConfigMap],
+    boots: &[Cow<'_, Boot>],
 ) -> Result<RoleConfigMaps, BuildError> {
     let name_of = |role: &str| role_config_map(&validated.identity.name, role);
     let mut rendered = RoleConfigMaps::default();
@@ -61,7 +61,7 @@ pub(super) fn render(
         }
     }
 
-    for (name, stored) in &observed.config_maps {
+    for (name, stored) in &*observed.config_maps {
         let is_listed = validated
             .all_roles()
             .any(|role| name_of(&role.name) == *name);
@@ -149,16 +149,16 @@ fn dropped_key(workload: &WorkloadRef, name: &str, key: &str) -> ValidationError
 /// One workload with the new settings is enough, because nothing would restart its pods later.
 fn file_of_pods(
     validated: &ValidatedCluster,
-    boots: &[&ConfigMap],
+    boots: &[Cow<'_, Boot>],
     role: &str,
     wanted: &ResolvedRole,
 ) -> RoleFile {
-    let of_boot = |boot: &&ConfigMap| {
-        let own = boot_connections::role_file(boot, role);
+    let of_boot = |boot: &Cow<'_, Boot>| {
+        let own = boot.role_file(role).cloned();
         match validated.app.framework {
             Framework::Cabloy4 => own,
             Framework::Vona | Framework::Generic => {
-                own.or_else(|| boot_connections::role_file(boot, DEFAULT_CONNECTION))
+                own.or_else(|| boot.role_file(DEFAULT_CONNECTION).cloned())
             }
         }
     };

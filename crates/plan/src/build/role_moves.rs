@@ -32,8 +32,8 @@ pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
 use super::Switchovers;
 use crate::{
-    boot_connections::{boot_file, server_for_role},
-    observed::ObservedState,
+    boot::server_for_role,
+    observed::{ObservedState, UsedBoot},
     pod::AgentPod,
     validate::{ResolvedRole, RoleData, ValidatedCluster},
 };
@@ -191,22 +191,20 @@ fn is_same(one: &RoleMove, other: &RoleMove) -> bool {
 }
 
 fn boots(observed: &ObservedState) -> Vec<(Vec<RoleConnection>, bool)> {
-    let ready = observed.used_boots();
     let mut boots = Vec::new();
-    for (boot, mut connections) in observed.connections(ready.keys().copied()) {
+    for UsedBoot { boot, was_ready } in observed.used_settings() {
+        let mut connections = boot.connections.clone();
         // Unless the resource lists `summer`, CabloyJS 4 has it on the server of this role.
-        let settings = observed.config_maps.get(boot).and_then(boot_file);
-        let default_role = settings.and_then(|settings| settings.default_role);
-        let of_role = |role: &str| connections.iter().find(|listed| listed.role == role);
-        if of_role(SUMMER_ROLE).is_none()
-            && let Some(default) = default_role.as_deref().and_then(of_role)
+        if boot.role(SUMMER_ROLE).is_none()
+            && let Some(default_role) = &boot.file.default_role
+            && let Some(default) = boot.role(default_role)
         {
             connections.push(RoleConnection {
                 role: SUMMER_ROLE.to_owned(),
-                client: default.client.clone(),
+                client: default.clone(),
             });
         }
-        boots.push((connections, ready[boot]));
+        boots.push((connections, was_ready));
     }
     boots
 }

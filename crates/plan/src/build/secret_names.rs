@@ -9,51 +9,28 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_model::{
-    names::REDLOCK_ROLE,
-    redis_client::RedisClient,
-    redis_edit::{RoleConnection, named_paths},
-};
+use cabloy_model::{names::REDLOCK_ROLE, redis_client::RedisClient};
 
 use crate::{
-    boot_connections,
-    injected_fields::InjectedFields,
-    observed::ObservedState,
+    boot::Boot,
+    observed::{ObservedState, UsedBoot},
     validate::{ResolvedRole, ValidatedCluster},
 };
 
 /// The path that names each Secret, by its path in a pod.
 type NamedPaths = BTreeMap<String, String>;
 
-/// Secrets of the pods with one boot `ConfigMap`.
-struct Mounts {
-    paths: NamedPaths,
-    connections: Vec<RoleConnection>,
-    was_ready: bool,
-}
-
 /// Secrets of the resource, and of the pods that exist or will be created.
-pub(super) struct SecretNames {
+pub(super) struct SecretNames<'a> {
     wanted: NamedPaths,
-    pods: Vec<Mounts>,
+    pods: Vec<UsedBoot<'a>>,
 }
 
-impl SecretNames {
-    pub(super) fn of(validated: &ValidatedCluster, observed: &ObservedState) -> Self {
-        let mut pods = Vec::new();
-        for (name, was_ready) in observed.used_boots() {
-            let Some(boot) = observed.config_maps.get(name) else {
-                continue;
-            };
-            let paths = InjectedFields::read(boot).map(|fields| named_paths(&fields.0));
-            pods.push(Mounts {
-                paths: paths.unwrap_or_default(),
-                connections: boot_connections::connections(boot),
-                was_ready,
-            });
-        }
+impl<'a> SecretNames<'a> {
+    pub(super) fn of(validated: &ValidatedCluster, observed: &'a ObservedState) -> Self {
+        let mut pods = observed.used_settings();
         // The login of a pod that has been ready is known to work, so those come first.
-        pods.sort_by_key(|mounts| !mounts.was_ready);
+        pods.sort_by_key(|pod| !pod.was_ready);
 
         let roles = validated.roles.iter();
         Self {
@@ -64,7 +41,7 @@ impl SecretNames {
 
     /// Returns a client of the resource with paths that lead to a Secret of its server in each pod, or to no file.
     pub(super) fn shared(&self, client: &RedisClient) -> RedisClient {
-        if self.pods.iter().any(|pod| self.misleads(client, pod)) {
+        if self.pods.iter().any(|pod| self.misleads(client, pod.boot)) {
             client.with_paths(&self.wanted)
         } else {
             client.clone()
@@ -76,7 +53,7 @@ impl SecretNames {
         let known = self
             .pods
             .iter()
-            .flat_map(|pod| &pod.connections)
+            .flat_map(|pod| &pod.boot.connections)
             .find(|known| known.role == REDLOCK_ROLE && known.client.server() == master.server());
         match known {
             Some(known) if known.client != master.with_paths(&self.wanted) => known.client.clone(),
@@ -90,7 +67,7 @@ impl SecretNames {
     }
 
     /// Returns whether a pod has the Secret of another server under one of the client's paths.
-    fn misleads(&self, client: &RedisClient, pod: &Mounts) -> bool {
+    fn misleads(&self, client: &RedisClient, pod: &Boot) -> bool {
         let own = pod.connections.iter().map(|own| &own.client);
         let of_same_server: Vec<_> = own
             .filter(|own| own.server() == client.server())

@@ -33,7 +33,10 @@ use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
 use super::{client_keys::switched_client, role_moves::MoveNotice};
-use crate::{boot_connections::BootClients, observed::ObservedState, validate::ValidatedCluster};
+use crate::{
+    observed::{ObservedState, UsedBoot},
+    validate::ValidatedCluster,
+};
 
 /// Result of this step.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -70,7 +73,7 @@ pub(super) fn plan(
         validated,
         wanted,
         observed,
-        boots: observed.used_clients(),
+        boots: observed.used_settings(),
         next: Switchovers {
             state: file.map_or_default(|file| file.switchovers.clone()),
             ..Switchovers::default()
@@ -88,8 +91,8 @@ struct Planner<'a> {
     validated: &'a ValidatedCluster,
     wanted: &'a NamedClients,
     observed: &'a ObservedState,
-    /// Clients of the pods that exist or will be created.
-    boots: Vec<BootClients>,
+    /// Settings of the pods that exist or will be created.
+    boots: Vec<UsedBoot<'a>>,
     next: Switchovers,
 }
 
@@ -148,7 +151,9 @@ impl Planner<'_> {
         let Self { boots, wanted, .. } = self;
         let state = &mut self.next.state;
         state.active.retain(|name, _| {
-            let is_used = boots.iter().any(|boot| boot.clients.contains_key(name));
+            let is_used = boots
+                .iter()
+                .any(|used| used.boot.clients.contains_key(name));
             let is_switching = state.open.iter().any(|open| open.has_client(name));
             wanted.contains_key(name) || is_used || is_switching
         });
@@ -166,12 +171,12 @@ impl Planner<'_> {
             has_had_switchover && wanted.is_some_and(|wanted| wanted.location.server != server)
         };
 
-        let ready = boots.iter().filter(|boot| boot.was_ready);
-        for (name, client) in ready.flat_map(|boot| &boot.clients) {
+        let ready = boots.iter().filter(|used| used.was_ready);
+        for (name, client) in ready.flat_map(|used| &used.boot.clients) {
             let location = &client.location;
             if boots
                 .iter()
-                .filter_map(|boot| boot.clients.get(name))
+                .filter_map(|used| used.boot.clients.get(name))
                 .any(|other| other.location != *location)
             {
                 continue;

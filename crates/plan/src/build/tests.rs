@@ -493,7 +493,8 @@ fn maps_that_nobody_needs_are_named() {
         "mall-boot-used",
     ]
     .map(map)
-    .into();
+    .into_iter()
+    .collect();
     observed.revisions[0].boot = Some("mall-boot-used".into());
     let prepared = build(&sound(&json!({})), &observed, &settings()).unwrap();
     assert_eq!(prepared.unneeded, ["mall-boot-old", "mall-redis-gone"]);

@@ -14,7 +14,7 @@ use cabloy_model::{
 use jiff::Timestamp;
 
 use super::results::TestResults;
-use crate::{build::wanted_clients, validate::ValidatedCluster};
+use crate::{boot::Boot, validate::ValidatedCluster};
 
 /// State of the test of all servers that new pods would borrow.
 #[derive(Default)]
@@ -68,7 +68,7 @@ impl BorrowedServers {
 /// Returns one entry for each active location that a client leaves, by the ID of the location.
 fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unverified> {
     let mut entries = BTreeMap::new();
-    for (name, client) in wanted_clients(wanted) {
+    for (name, client) in Boot::wanted(wanted).clients {
         let Some(active) = file.switchovers.active.get(&name) else {
             continue;
         };

@@ -158,9 +158,10 @@ impl<'a> TestResults<'a> {
             .filter(|agent| agent.config.hash.is_none())
             .flat_map(|agent| &agent.problems)
             .find(|problem| problem.reason == ProblemKind::MissingSecret)?;
-        let boot_connections = self.observed.connections([boot].into_iter());
-        boot_connections
-            .get(boot)?
+        self.observed
+            .config_maps
+            .boot(boot)?
+            .connections
             .contains(connection)
             .then_some(missing)
     }

@@ -4,18 +4,16 @@ use std::collections::BTreeMap;
 
 use cabloy_model::{
     enums::Framework,
-    files::agent_config::{BootFile, to_text},
+    files::agent_config::to_text,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     redis_client::{RedisClient, RoleFile},
     redis_edit::{named_paths, secret_name},
     role_move::MovedData,
 };
-use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use crate::{
-    boot_connections, build::SwitchoverReports, injected_fields::InjectedFields,
-    observed::ObservedState,
+    boot::Boot, build::SwitchoverReports, injected_fields::InjectedFields, observed::ObservedState,
 };
 
 /// Servers of the roles. Their files have the paths that name their Secrets.
@@ -33,11 +31,11 @@ pub(super) struct Servers {
 impl Servers {
     /// Returns `None` while a switchover can end either way.
     pub(super) fn in_use(
-        boot: &ConfigMap,
-        file: &BootFile,
+        boot: &Boot,
         fields: &InjectedFields,
         observed: &ObservedState,
     ) -> Option<Self> {
+        let file = &boot.file;
         let paths = named_paths(&fields.0).into_iter();
         let mut servers = Self {
             roles: BTreeMap::new(),
@@ -46,12 +44,12 @@ impl Servers {
             framework: file.framework,
             mounted: paths.map(|(mounted, named)| (named, mounted)).collect(),
         };
-        for connection in boot_connections::connections(boot) {
+        for connection in &boot.connections {
             servers
                 .roles
-                .entry(connection.role)
+                .entry(connection.role.clone())
                 .or_default()
-                .push(connection.client);
+                .push(connection.client.clone());
         }
         let (Some(borrowing), Some(agents)) = (&file.borrowing, &observed.agent_file) else {
             return Some(servers);

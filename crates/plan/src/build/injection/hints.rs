@@ -8,10 +8,8 @@ use serde_json::Value;
 
 use super::pod_template::Target;
 use crate::{
-    build::{
-        WorkloadNotice, agent_resources, app_port::follows_manifests, boot_config_map::has_preload,
-        port_detection,
-    },
+    boot::has_preload,
+    build::{WorkloadNotice, agent_resources, app_port::follows_manifests, port_detection},
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,

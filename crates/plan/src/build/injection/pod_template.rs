@@ -3,7 +3,8 @@
 
 use super::commands::Commands;
 use super::other_containers::WaitingContainer;
-use crate::build::boot_config_map::{can_borrow, has_preload};
+use crate::boot::has_preload;
+use crate::build::boot_config_map::can_borrow;
 use crate::build::{BootConfig, Settings, former_secrets};
 use crate::injected_fields::ENV_FROM_FLAGS;
 use crate::validate::{Secret, ValidatedCluster, Workload};

@@ -18,7 +18,8 @@ use cabloy_model::{
 
 use super::{Boots, UsedServer, boots, generic, used_servers};
 use crate::{
-    build::{Switchovers, client_keys::switched_client, wanted_clients},
+    boot::Boot,
+    build::{Switchovers, client_keys::switched_client},
     observed::ObservedState,
     validate::{RoleData, ValidatedCluster},
 };
@@ -63,7 +64,7 @@ impl<'a> AppKeys<'a> {
         let named = if validated.app.framework == Framework::Generic {
             generic::clients(validated, observed, boots)
         } else {
-            wanted_clients(validated)
+            Boot::wanted(validated).clients
         };
         let clients = named
             .iter()

@@ -158,8 +158,8 @@ impl World {
         };
         pod.was_ready = true;
         let boot = pod.boot_config_map.as_deref().unwrap();
-        let connections = crate::boot_connections::connections(&self.observed.config_maps[boot]);
-        let client = server_for_role(&connections, "queue", cabloy_model::enums::Framework::Vona);
+        let connections = &self.observed.config_maps.boot(boot).unwrap().connections;
+        let client = server_for_role(connections, "queue", cabloy_model::enums::Framework::Vona);
         self.with_jobs.extend(client.map(RedisClient::server));
         let file = self.observed.agent_file.as_mut().unwrap();
         file.operator_state.token = 1_000;

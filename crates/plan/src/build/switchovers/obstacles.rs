@@ -15,7 +15,7 @@ use cabloy_model::{
 };
 
 use super::{Planner, Register, SwitchoverReports, registers};
-use crate::boot_connections::server_for_role;
+use crate::boot::server_for_role;
 
 /// Reason why an edit gets no switchover.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -70,7 +70,7 @@ impl Planner<'_> {
         let is_master = |name: &&String| {
             self.boots
                 .iter()
-                .map(|boot| &boot.clients)
+                .map(|used| &used.boot.clients)
                 .chain([self.wanted])
                 .filter_map(|all| all.get(*name))
                 .any(|client| client.role == REDLOCK_ROLE)
@@ -103,9 +103,9 @@ impl Planner<'_> {
 
         // A process stops borrowing for all clients of a register at once. So they are given up together.
         let app = &self.validated.app.name;
-        let borrowing = self.boots.iter().filter(|boot| boot.can_borrow);
+        let borrowing = self.boots.iter().filter(|used| used.boot.can_borrow());
         let joined: Vec<_> = borrowing
-            .flat_map(|boot| registers(app, &boot.clients, active))
+            .flat_map(|used| registers(app, &used.boot.clients, active))
             .collect();
         // Each pass reaches at least one more register, if any is left.
         for _ in &joined {
@@ -145,8 +145,8 @@ impl Planner<'_> {
         if self
             .boots
             .iter()
-            .filter(|boot| !boot.can_borrow)
-            .flat_map(|boot| &boot.clients)
+            .filter(|used| !used.boot.can_borrow())
+            .flat_map(|used| &used.boot.clients)
             .any(|(name, client)| {
                 register.names.contains(name) && client.location.server != register.from.server
             })
@@ -231,8 +231,8 @@ impl Planner<'_> {
 
         let mut inexact = BTreeMap::new();
         for (name, client) in self.wanted {
-            for boot in self.boots.iter().filter(|boot| boot.was_ready) {
-                let obstacle = match boot.clients.get(name) {
+            for ready in self.boots.iter().filter(|used| used.was_ready) {
+                let obstacle = match ready.boot.clients.get(name) {
                     None if *name == client.role => Obstacle::NewRole,
                     Some(before) if before.prefix != client.prefix => Obstacle::OtherPrefix,
                     None | Some(_) => continue,

@@ -6,7 +6,7 @@ use cabloy_model::{
 };
 
 use super::{Planner, SwitchoverReports, registers};
-use crate::{boot_connections, observed::ObservedState, pod::AgentPod};
+use crate::{observed::ObservedState, pod::AgentPod};
 
 impl Planner<'_> {
     pub(super) fn next_stage(&self, open: &Switchover, reports: &SwitchoverReports<'_>) -> Stage {
@@ -54,10 +54,12 @@ pub fn pods_in_the_way<'a>(
 ) -> Vec<&'a AgentPod> {
     let mut joining = observed.used_boots();
     joining.retain(|name, _| {
-        let boot = observed.config_maps.get(*name);
-        let clients = boot.and_then(boot_connections::borrowing_clients);
-        let joined = registers(app, &clients.unwrap_or_default(), &state.active);
-        joined.iter().any(|register| register.is_of(open))
+        observed.config_maps.boot(name).is_some_and(|boot| {
+            boot.can_borrow()
+                && registers(app, &boot.clients, &state.active)
+                    .iter()
+                    .any(|register| register.is_of(open))
+        })
     });
     let joins = |pod: &AgentPod| {
         let boot = pod.boot_config_map.as_deref();

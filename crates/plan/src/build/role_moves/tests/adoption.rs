@@ -93,7 +93,7 @@ impl World {
     /// Returns the clients that new pods compare.
     pub(super) fn compared(&mut self) -> Value {
         let boot = LiveWorkload(self.live().clone()).boot().unwrap().to_owned();
-        let file = crate::boot_connections::boot_file(&self.observed.config_maps[&boot]).unwrap();
+        let file = self.observed.config_maps.boot(&boot).unwrap().file.clone();
         json!(file.adoption.unwrap().clients)
     }
 
