@@ -1,12 +1,11 @@
 //! Renders all objects to write: the `ConfigMaps` of the roles and of the agents, and for each workload its injected
 //! fields and its boot `ConfigMap`. It writes nothing itself: the operator applies the result.
 
-pub(crate) mod adoption;
+mod adoption;
 mod agent_file;
 mod agent_resources;
 mod app_port;
 mod boot_config_map;
-mod client_keys;
 mod containers;
 mod fixed_prefixes;
 mod former_secrets;
@@ -15,6 +14,7 @@ mod injection;
 mod master_sets;
 mod notices;
 mod password_changes;
+pub(crate) mod placement;
 mod port_detection;
 mod pre_stop;
 mod probes;
@@ -54,8 +54,8 @@ pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
 pub use role_config_map::{FLAT_KEYS, check_named_keys};
-pub(crate) use role_moves::incoming_keys;
 pub use role_moves::{RoleMoves, key_searches, pods_on_old_server, progress, unfollowed_roles};
+pub(crate) use role_moves::{incoming_keys, undecided_keys};
 pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};
 pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
@@ -64,7 +64,7 @@ use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, signing_secret,
 };
 
-use self::secret_names::SecretNames;
+use self::{placement::Placements, secret_names::SecretNames};
 use crate::{
     boot::Boot,
     error::ValidationError,
@@ -199,21 +199,21 @@ pub fn build(
     observed: &ObservedState,
     settings: &Settings,
 ) -> Result<Prepared, BuildError> {
-    let validated = &*adoption::with_adopted_clients(validated, observed);
+    let placements = Placements::derive(validated, observed);
+    let switchovers = switchovers::plan(validated, observed, &placements);
+    let moves = role_moves::plan(validated, observed, &placements, switchovers);
+    let adopted = placements.adopted;
     let identity = &validated.identity;
     let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
-    let boot = boot_config_map::boot(validated, fixed_prefixes.as_ref())?;
-    let switchovers = switchovers::plan(validated, &boot.clients, observed);
-    let moves = role_moves::plan(validated, observed, switchovers);
+    let boot = boot_config_map::boot(validated, &adopted, fixed_prefixes.as_ref())?;
     let names = SecretNames::of(validated, observed);
     let file = match &validated.agent {
         Some(agent) => Some(agent_file::agent_file(
-            validated, agent, observed, &moves, &names, settings,
+            validated, agent, observed, &moves, &adopted, &names, settings,
         )?),
         None => None,
     };
-    let former_files =
-        former_secrets::needed_files(&moves, &validated.adopted, file.as_ref(), &names);
+    let former_files = former_secrets::needed_files(&moves, &adopted, file.as_ref(), &names);
 
     let mut workloads = Vec::new();
     let mut new_boots = Vec::new();

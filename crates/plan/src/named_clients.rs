@@ -14,15 +14,20 @@ use cabloy_model::{
     switchover::{Location, NamedClient, NamedClients},
 };
 
-/// Returns the clients of a pod with these settings. The preload gives them the same names.
+/// Returns the clients of a pod that can take part in a switchover. Jobs move after the rollout, so `queue` cannot.
 pub(crate) fn named_clients(boot: &BootFile, connections: &[RoleConnection]) -> NamedClients {
-    let mut clients = match boot.framework {
+    let mut clients = framework_clients(boot, connections);
+    clients.remove(QUEUE_ROLE);
+    clients
+}
+
+/// Returns all clients of a pod with these settings. The preload gives them the same names.
+pub(crate) fn framework_clients(boot: &BootFile, connections: &[RoleConnection]) -> NamedClients {
+    match boot.framework {
         Framework::Cabloy4 => of_cabloy4(boot, connections),
         Framework::Vona => of_vona(boot, connections),
         Framework::Generic => NamedClients::new(),
-    };
-    clients.remove(QUEUE_ROLE);
-    clients
+    }
 }
 
 fn of_cabloy4(boot: &BootFile, connections: &[RoleConnection]) -> NamedClients {

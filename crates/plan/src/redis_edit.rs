@@ -25,7 +25,7 @@ use serde_json::json;
 
 use self::{borrowed::BorrowedServers, results::TestResults};
 use crate::{
-    build::{RoleMoves, adoption::with_adopted_clients, incoming_keys, key_searches, progress},
+    build::{RoleMoves, incoming_keys, placement::Placements, progress, undecided_keys},
     observed::ObservedState,
     validate::{RedisEdit, Requests, ResolvedRole, ValidatedCluster, validate},
 };
@@ -51,7 +51,6 @@ pub fn test_edit(
         _ => return apply_settings(wanted, RedisEdit::default()),
     };
 
-    let wanted = with_adopted_clients(&wanted, observed).into_owned();
     let edit = Edit::new(wanted, file, observed);
     match edit.preflight(requests) {
         Preflight::Pending(deferred) | Preflight::Undecided(deferred) => edit.defer(deferred, None),
@@ -109,6 +108,8 @@ struct DeferredEdit {
 /// Edit of the Redis settings, with all that is known about its connections.
 struct Edit<'a> {
     wanted: ValidatedCluster,
+    /// Where the clients have their data, and what the wanted settings would do with it.
+    placements: Placements,
     observed: &'a ObservedState,
     /// State from the last reconcile.
     stored: &'a RedisState,
@@ -127,6 +128,7 @@ struct Edit<'a> {
 impl<'a> Edit<'a> {
     fn new(wanted: ValidatedCluster, file: &'a AgentFile, observed: &'a ObservedState) -> Self {
         let stored = &file.operator_state.redis;
+        let placements = Placements::derive(&wanted, observed);
         let connections = wanted.connections();
         let results = TestResults::of(observed);
         let working = working_connections(observed);
@@ -145,10 +147,10 @@ impl<'a> Edit<'a> {
             },
         };
         let borrowed =
-            BorrowedServers::evaluate(&wanted, file, &results, test.refused_since, observed.at);
+            BorrowedServers::evaluate(&placements, &results, test.refused_since, observed.at);
         test.refused_since = borrowed.refused_since;
-        let searches = searches(&wanted, observed);
-        // Silence does not end a question. The operator may just have restarted.
+        let searches = searches(&wanted, &placements);
+        // If no agent has answered yet, as after a restart of the operator, keep `MoveUndecided`.
         let asked = std::mem::take(&mut test.undecided);
         for Unverified { connection, .. } in &searches {
             let RoleConnection { role, client } = connection;
@@ -160,6 +162,7 @@ impl<'a> Edit<'a> {
 
         Self {
             wanted,
+            placements,
             observed,
             stored,
             results,
@@ -264,8 +267,12 @@ impl<'a> Edit<'a> {
         let mut unverified = self.unverified;
         for mut entry in unverified_entries(changed, Blocks::Edit, &self.wanted) {
             // After the edit has applied, the movers ask instead, and a person can confirm.
-            entry.incoming =
-                incoming_keys(&self.wanted, self.observed, &entry.connection, &self.test);
+            entry.incoming = incoming_keys(
+                &self.wanted,
+                &self.placements,
+                &entry.connection,
+                &self.test,
+            );
             unverified.push(entry);
         }
         unverified.extend(self.borrowed.entries);
@@ -339,7 +346,7 @@ impl<'a> Edit<'a> {
 }
 
 /// Returns an entry for each old connection that agents search for keys.
-fn searches(wanted: &ValidatedCluster, observed: &ObservedState) -> Vec<Unverified> {
+fn searches(wanted: &ValidatedCluster, placements: &Placements) -> Vec<Unverified> {
     let entry = |(connection, search)| Unverified {
         connection,
         prefix: None,
@@ -349,7 +356,7 @@ fn searches(wanted: &ValidatedCluster, observed: &ObservedState) -> Vec<Unverifi
         incoming: Vec::new(),
         search: Some(search),
     };
-    key_searches(wanted, observed)
+    undecided_keys(wanted, placements)
         .into_iter()
         .map(entry)
         .collect()

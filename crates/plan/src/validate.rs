@@ -55,7 +55,6 @@ pub use role_data::RoleData;
 pub use roles::ResolvedRole;
 
 use self::config_merge::resolve;
-use crate::adopted_clients::AdoptedClients;
 use crate::error::ValidationError;
 use crate::workload::WorkloadRef;
 
@@ -209,8 +208,6 @@ pub struct ValidatedCluster {
     pub requests: CheckedRequests,
     /// State of an edit of the Redis settings. [`crate::test_edit`] sets it.
     pub redis_edit: RedisEdit,
-    /// Clients that the resource takes over. The steps that see the cluster set them.
-    pub(crate) adopted: AdoptedClients,
 }
 
 impl ValidatedCluster {
@@ -409,7 +406,6 @@ fn resolve_as_written(
         warnings,
         requests: CheckedRequests::default(),
         redis_edit: RedisEdit::default(),
-        adopted: AdoptedClients::default(),
     })
 }
 

@@ -8,10 +8,7 @@
 
 mod advice;
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use cabloy_crds::resource::redis::DataMove;
 use cabloy_model::{
@@ -85,27 +82,16 @@ impl Boot {
     }
 }
 
-/// Returns the resource with the clients to compare, and with what the pods have reported of them.
-pub(crate) fn with_adopted_clients<'a>(
-    validated: &'a ValidatedCluster,
+/// Returns the clients to compare, and what the pods have reported of them. `wanted` has the settings of new pods.
+pub(super) fn adopted_clients(
+    validated: &ValidatedCluster,
+    wanted: &Boot,
     observed: &ObservedState,
-) -> Cow<'a, ValidatedCluster> {
-    let adopted = adopted_clients(validated, observed);
-    if adopted == validated.adopted {
-        return Cow::Borrowed(validated);
-    }
-    Cow::Owned(ValidatedCluster {
-        adopted,
-        ..validated.clone()
-    })
-}
-
-fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> AdoptedClients {
+) -> AdoptedClients {
     if !has_preload(validated.app.framework) {
         return AdoptedClients::default();
     }
 
-    let wanted = Boot::wanted(validated);
     let before = working_boot(validated, observed);
     let known = known_states(before, observed);
     let has_run = |workload| has_run(workload, validated, observed);
@@ -146,9 +132,6 @@ fn adopted_clients(validated: &ValidatedCluster, observed: &ObservedState) -> Ad
                 .earlier
                 .insert(name.to_owned(), earlier.with_paths(&mounted));
         }
-    }
-    if !adopted.earlier.is_empty() && wanted.role(DEFAULT_CONNECTION).is_none() {
-        adopted.default_role.clone_from(&wanted.file.default_role);
     }
     adopted
 }

@@ -29,6 +29,7 @@ use super::{incidents, request_times, resource_identity, startup_images};
 use crate::request_receipts::settle_requests;
 use crate::terminations::most_recent;
 use crate::{
+    adopted_clients::AdoptedClients,
     observed::{ObservedState, PollResult},
     validate::{AgentSettings, ResolvedRole, ValidatedCluster},
     workload::LiveWorkload,
@@ -43,6 +44,7 @@ pub(super) fn agent_file(
     agent: &AgentSettings,
     observed: &ObservedState,
     moves: &RoleMoves,
+    adopted: &AdoptedClients,
     names: &SecretNames<'_>,
     settings: &super::Settings,
 ) -> serde_json::Result<AgentFile> {
@@ -98,7 +100,7 @@ pub(super) fn agent_file(
             requests: Vec::new(),
             job_receipts: Vec::new(),
             redis: validated.redis_edit.state.clone(),
-            adoption: validated.adopted.states.clone(),
+            adoption: adopted.states.clone(),
             former_servers: moves.former.clone(),
             startups: finished_startups(validated, &state_before, observed),
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),

@@ -9,12 +9,13 @@ use cabloy_model::{
     files::agent_config::{commands::CommandsFile, to_text},
     names::{BOOT_FILE, COMMANDS_FILE, CONFIG_DIR, LEADER_FILE},
     object_names::{INJECTED_FIELDS, boot_prefix},
-    switchover::{Borrowing, NamedClients},
+    switchover::Borrowing,
     syntax::digest::hex,
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::fixed_prefixes::FixedPrefixes;
+use crate::adopted_clients::AdoptedClients;
 use crate::boot::{Boot, has_preload};
 use crate::validate::{ClusterRef, ResolvedRole, ValidatedCluster};
 
@@ -93,8 +94,6 @@ pub struct BootConfig {
     /// Hash of the files.
     hash: String,
     takes_over: BTreeSet<String>,
-    /// Redis clients of the app.
-    pub(super) clients: NamedClients,
 }
 
 impl BootConfig {
@@ -141,6 +140,7 @@ impl BootConfig {
 /// Renders the files that the app's processes read.
 pub(super) fn boot(
     validated: &ValidatedCluster,
+    adopted: &AdoptedClients,
     fixed: Option<&FixedPrefixes>,
 ) -> serde_json::Result<BootConfig> {
     let Boot {
@@ -148,14 +148,14 @@ pub(super) fn boot(
     } = Boot::wanted(validated);
     file.fixed_prefixes = fixed.map(|fixed| fixed.roles.clone());
     if has_preload(validated.app.framework) {
-        file.adoption = Some(validated.adopted.for_boot());
+        file.adoption = Some(adopted.for_boot());
     }
     if can_borrow(validated) {
         let paths = validated.roles.iter().flat_map(ResolvedRole::named_paths);
         file.borrowing = Some(Borrowing {
             leader_file: format!("{CONFIG_DIR}/{LEADER_FILE}"),
             secrets: paths.map(|(mounted, named)| (named, mounted)).collect(),
-            clients: clients.clone(),
+            clients,
         });
     }
 
@@ -169,7 +169,6 @@ pub(super) fn boot(
     Ok(BootConfig {
         hash: hash_of(&files),
         takes_over: file.takes_over,
-        clients,
         files,
     })
 }

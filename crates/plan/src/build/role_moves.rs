@@ -1,8 +1,7 @@
 //! Plans moves of data to other Redis servers after an edit of a role.
 //!
-//! Pods show which servers are in use: their boot `ConfigMap` names the server of each role. So each reconcile finds an
-//! edit, even if the operator was down or somebody has edited the role again. `leader.json` is the only state of a
-//! move. It is written before any pod restarts.
+//! The table of placements says which data must move, and from where. `leader.json` is the only state of a move. It is
+//! written before any pod restarts.
 //!
 //! Jobs always move in this way. Keys and messages do so only if there can be no switchover.
 
@@ -16,24 +15,26 @@ use std::mem::discriminant;
 use cabloy_model::{
     enums::Framework,
     files::{agent_config::AgentFile, master_sets::unix_time},
-    names::{BROADCAST_ROLE, QUEUE_ROLE},
+    names::QUEUE_ROLE,
     redis_client::RedisClient,
-    redis_edit::{Blocks, RoleConnection},
-    role_contents::{RoleContents, SUMMER_ROLE},
+    role_contents::RoleContents,
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
 };
 
 use self::former_servers::former_servers;
 pub use self::generic::unfollowed_roles;
 use self::keys::AppKeys;
-pub(crate) use self::keys::incoming_keys;
 pub use self::keys::key_searches;
+pub(crate) use self::keys::{incoming_keys, undecided_keys};
 pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
-use super::Switchovers;
+use super::{
+    Switchovers,
+    placement::{Placements, Route, UsedServer, canonical_role, switches_role},
+};
 use crate::{
     boot::server_for_role,
-    observed::{ObservedState, UsedBoot},
+    observed::ObservedState,
     pod::AgentPod,
     validate::{ResolvedRole, RoleData, ValidatedCluster},
 };
@@ -51,34 +52,11 @@ pub struct RoleMoves {
     pub switchovers: Switchovers,
 }
 
-/// Connections of each boot `ConfigMap` in use, and whether any of its pods has ever been ready.
-type Boots = [(Vec<RoleConnection>, bool)];
-
-/// Redis server that pods use for a role.
-#[derive(Clone)]
-struct UsedServer {
-    client: RedisClient,
-    /// Whether any of these pods has ever been ready.
-    was_ready: bool,
-    /// Whether an edit has named it, and no agent has connected.
-    is_unverified: bool,
-}
-
-impl UsedServer {
-    /// Returns the server of a switchover that was given up. Its last pod may be gone, but others have borrowed it.
-    fn borrowed(client: &RedisClient) -> Self {
-        Self {
-            client: client.clone(),
-            was_ready: true,
-            is_unverified: false,
-        }
-    }
-}
-
 /// Returns the moves for the next `leader.json`.
 pub(super) fn plan(
     validated: &ValidatedCluster,
     observed: &ObservedState,
+    placements: &Placements,
     mut switchovers: Switchovers,
 ) -> RoleMoves {
     let has_agents = validated.agent.is_some();
@@ -86,7 +64,7 @@ pub(super) fn plan(
         Some(file) if has_agents => file.moves.as_slice(),
         _ => &[],
     };
-    let boots = boots(observed);
+    let placements = &placements.after_switchovers(&switchovers.state, &switchovers.given_up);
     let is_generic = validated.app.framework == Framework::Generic;
 
     let mut open: Vec<RoleMove> = Vec::new();
@@ -97,13 +75,14 @@ pub(super) fn plan(
         .fold(switchovers.state.last_id, u64::max)
         + 1;
     let mut next_id = first_free_id.max(unix_time(observed.at));
-    let keys = AppKeys::new(validated, observed, &boots).without_switchovers(&switchovers);
-    let mut all_data = jobs_and_messages(validated, &boots, &switchovers);
+    let keys = AppKeys::new(validated, placements);
+    let mut routes = placements.jobs_and_messages();
     if has_agents {
-        all_data.extend(keys.roles());
+        routes.extend(keys.routes());
     }
-    for (role_data, to, used) in &all_data {
-        for mut role_move in moves_to(to, role_data, used, observed, before, &mut next_id) {
+    for route in &routes {
+        let to = &route.to;
+        for mut role_move in moves_along(route, observed, before, &mut next_id) {
             if is_generic {
                 let role = canonical_role(&role_move.role, &role_move.data);
                 let to = named_client(validated, &role_move.role).unwrap_or_else(|| to.clone());
@@ -128,7 +107,7 @@ pub(super) fn plan(
                 role_move.rolling |= is_generic && generic::has_outdated_pods(validated, observed);
             }
             if matches!(role_move.data, MovedData::Jobs { .. }) {
-                role_move.rolling |= validated.adopted.awaits_report(QUEUE_ROLE);
+                role_move.rolling |= placements.awaits_report(QUEUE_ROLE);
             }
             if validated
                 .requests
@@ -145,17 +124,18 @@ pub(super) fn plan(
         }
     }
 
-    let mut former = former_servers(validated, observed, &boots, &open, &ended);
+    let mut former = former_servers(validated, observed, placements, &open, &ended);
     // A switchover has taken care of the keys of its roles.
     former.retain(|server| {
         let has_jobs = validated
             .role_data
             .iter()
             .any(|data| data.role == server.role && matches!(data.data, MovedData::Jobs { .. }));
-        if has_jobs && !validated.adopted.stays(QUEUE_ROLE) {
+        if has_jobs && !placements.stays(QUEUE_ROLE) {
             return true;
         }
-        !switchovers.has_role(&server.role, &server.to) && !validated.adopted.stays(&server.role)
+        !switches_role(&switchovers.state, &server.role, &server.to)
+            && !placements.stays(&server.role)
     });
 
     let mut notices = std::mem::take(&mut switchovers.notices);
@@ -190,59 +170,9 @@ fn is_same(one: &RoleMove, other: &RoleMove) -> bool {
     one.id == other.id && one.to.server() == other.to.server()
 }
 
-fn boots(observed: &ObservedState) -> Vec<(Vec<RoleConnection>, bool)> {
-    let mut boots = Vec::new();
-    for UsedBoot { boot, was_ready } in observed.used_settings() {
-        let mut connections = boot.connections.clone();
-        // Unless the resource lists `summer`, CabloyJS 4 has it on the server of this role.
-        if boot.role(SUMMER_ROLE).is_none()
-            && let Some(default_role) = &boot.file.default_role
-            && let Some(default) = boot.role(default_role)
-        {
-            connections.push(RoleConnection {
-                role: SUMMER_ROLE.to_owned(),
-                client: default.clone(),
-            });
-        }
-        boots.push((connections, was_ready));
-    }
-    boots
-}
-
-/// Returns the jobs and messages that may move, each with its server and the servers in use.
-fn jobs_and_messages(
-    validated: &ValidatedCluster,
-    boots: &Boots,
-    switchovers: &Switchovers,
-) -> Vec<(RoleData, RedisClient, Vec<UsedServer>)> {
-    let mut all = Vec::new();
-    for role_data in &validated.role_data {
-        let role = validated.role(&role_data.role);
-        let Some(to) = role.and_then(|role| role.clients().first()) else {
-            continue;
-        };
-        // Without agents nothing moves, and the status only names the data that stays behind. Messages are not stored.
-        if validated.agent.is_none() && matches!(role_data.data, MovedData::Messages { .. }) {
-            continue;
-        }
-        let name = canonical_role(&role_data.role, &role_data.data);
-        let has_switchover = switchovers.state.active.contains_key(name)
-            || switchovers.has_role(&role_data.role, &to.server());
-        if (has_switchover && name != QUEUE_ROLE) || validated.adopted.stays(name) {
-            continue;
-        }
-        let mut used = used_servers(validated, boots, name);
-        used.extend(switchovers.given_up.get(name).map(UsedServer::borrowed));
-        all.push((role_data.clone(), to.clone(), used));
-    }
-    all
-}
-
-/// Returns all moves of a role's data to the server `to`.
-fn moves_to(
-    to: &RedisClient,
-    role_data: &RoleData,
-    used: &[UsedServer],
+/// Returns all moves of a role's data to the server in the resource.
+fn moves_along(
+    route: &Route,
     observed: &ObservedState,
     before: &[RoleMove],
     next_id: &mut u64,
@@ -251,7 +181,8 @@ fn moves_to(
         role,
         data,
         ownership,
-    } = role_data;
+    } = &route.data;
+    let Route { to, sources, .. } = route;
     let known = before.iter().filter(|known| {
         canonical_role(&known.role, &known.data) == canonical_role(role, data)
             && discriminant(&known.data) == discriminant(data)
@@ -267,7 +198,7 @@ fn moves_to(
         client,
         was_ready,
         is_unverified,
-    } in used
+    } in sources
     {
         let is_from = |role_move: &RoleMove| role_move.from.server() == client.server();
         if client.server() == to.server() || moves.iter().any(is_from) {
@@ -293,7 +224,7 @@ fn moves_to(
     // After a revert, the data is already where it belongs.
     moves.retain(|role_move| role_move.from.server() != to.server());
     for role_move in &mut moves {
-        let former = used
+        let former = sources
             .iter()
             .find(|used| used.client.server() == role_move.from.server());
         if role_move.ownership == Ownership::Guessed {
@@ -308,47 +239,6 @@ fn moves_to(
         }
     }
     moves
-}
-
-/// Returns the role under which pods know the data. An edit may give the queues a role of their own, or take it away.
-fn canonical_role<'a>(role: &'a str, data: &MovedData) -> &'a str {
-    match data {
-        MovedData::Jobs { .. } => QUEUE_ROLE,
-        MovedData::Messages { .. } => BROADCAST_ROLE,
-        MovedData::Keys { .. } => role,
-    }
-}
-
-/// Returns the servers that pods use or will use for a role, without those that have kept all their pods unready.
-fn used_servers(validated: &ValidatedCluster, boots: &Boots, role: &str) -> Vec<UsedServer> {
-    let mut used: Vec<UsedServer> = Vec::new();
-    for (connections, was_ready) in boots {
-        let Some(client) = server_for_role(connections, role, validated.app.framework) else {
-            continue;
-        };
-        let unverified = validated.redis_edit.unverified.iter().find(|entry| {
-            entry.connection.client == *client && connections.contains(&entry.connection)
-        });
-        if unverified.is_some_and(|entry| entry.blocks == Blocks::Pods) {
-            continue;
-        }
-
-        match used
-            .iter_mut()
-            .find(|known| known.client.server() == client.server())
-        {
-            Some(known) => {
-                known.was_ready |= was_ready;
-                known.is_unverified &= unverified.is_some();
-            }
-            None => used.push(UsedServer {
-                client: client.clone(),
-                was_ready: *was_ready,
-                is_unverified: unverified.is_some(),
-            }),
-        }
-    }
-    used
 }
 
 /// Returns the pods for whose end a move waits.

@@ -14,6 +14,7 @@ use super::{
     BuildError, Prepared, Settings, WorkloadPlan, agent_file::agent_file, secret_names::SecretNames,
 };
 use crate::{
+    adopted_clients::AdoptedClients,
     json::items_of,
     observed::{ObservedRevision, ObservedState},
     validate::ValidatedCluster,
@@ -47,7 +48,17 @@ pub fn due_startups<'a>(
     };
     let future = after_apply(observed, prepared);
     let names = SecretNames::of(validated, &future);
-    let file = agent_file(validated, agent, &future, &prepared.moves, &names, settings)?;
+    // No startup task depends on the adopted clients.
+    let adopted = AdoptedClients::default();
+    let file = agent_file(
+        validated,
+        agent,
+        &future,
+        &prepared.moves,
+        &adopted,
+        &names,
+        settings,
+    )?;
     let before = observed.agent_file.as_ref();
 
     let mut due = Vec::new();

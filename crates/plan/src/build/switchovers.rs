@@ -4,7 +4,7 @@
 //! asks for a withdrawal, and waits until an agent reports whether that or the commit came first.
 //! `tests/sim/src/switchover/operator.rs` is the model of these steps.
 //!
-//! * [`registers`] groups the clients that switch together, and `client_keys` says what happens to their keys.
+//! * [`registers`] groups the clients that switch together, and their placements say what happens to their keys.
 //! * [`obstacles`] finds the edits that cannot be exact. `role_moves` handles those.
 //! * [`stages`] advances one switchover by the [`reports`] of the agents.
 //!
@@ -32,7 +32,7 @@ pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
-use super::{client_keys::switched_client, role_moves::MoveNotice};
+use super::{placement::Placements, role_moves::MoveNotice};
 use crate::{
     observed::{ObservedState, UsedBoot},
     validate::ValidatedCluster,
@@ -52,26 +52,17 @@ pub struct Switchovers {
     pub(super) notices: Vec<MoveNotice>,
 }
 
-impl Switchovers {
-    /// Returns whether a switchover takes or has taken a role to the server `to`.
-    pub(super) fn has_role(&self, role: &String, to: &str) -> bool {
-        let mut open = self.state.open.iter();
-        let mut finished = self.state.finished.iter();
-        open.any(|open| open.to.server == to && open.roles().contains(role))
-            || finished.any(|finished| finished.to == to && finished.roles.contains(role))
-    }
-}
-
-/// Returns the next state. `wanted` has the clients of the resource.
+/// Returns the next state.
 pub(super) fn plan(
     validated: &ValidatedCluster,
-    wanted: &NamedClients,
     observed: &ObservedState,
+    placements: &Placements,
 ) -> Switchovers {
     let file = observed.agent_file.as_ref();
     let mut planner = Planner {
         validated,
-        wanted,
+        placements,
+        wanted: &placements.switching_clients(),
         observed,
         boots: observed.used_settings(),
         next: Switchovers {
@@ -89,6 +80,8 @@ pub(super) fn plan(
 
 struct Planner<'a> {
     validated: &'a ValidatedCluster,
+    placements: &'a Placements,
+    /// Clients of the resource that can switch.
     wanted: &'a NamedClients,
     observed: &'a ObservedState,
     /// Settings of the pods that exist or will be created.
@@ -208,7 +201,7 @@ impl Planner<'_> {
     /// One whose switchover is open already stays in it, without its keys, if other clients need it. Processes would
     /// otherwise stop borrowing for all of them.
     fn forget_unused_servers(&mut self) {
-        let stays = |name: &str| self.validated.adopted.stays(name);
+        let stays = |name: &str| self.placements.stays(name);
         for Register { names, .. } in self.wanted_registers() {
             let SwitchoverState { active, open, .. } = &mut self.next.state;
             for name in names.iter().filter(|name| stays(name)) {
@@ -323,10 +316,10 @@ impl Planner<'_> {
     }
 
     fn switched_clients(&self, register: &Register) -> Vec<SwitchedClient> {
-        self.wanted
-            .iter()
+        self.placements
+            .rows()
             .filter(|(name, _)| register.names.contains(name))
-            .map(|(name, client)| switched_client(self.validated, name, client))
+            .filter_map(|(_, row)| row.switched.clone())
             .collect()
     }
 
@@ -429,7 +422,7 @@ impl Planner<'_> {
         self.next.inexact = self.inexact_roles(obstacles);
         self.next
             .inexact
-            .retain(|role, _| !self.validated.adopted.stays(role));
+            .retain(|role, _| !self.placements.stays(role));
         self.next
     }
 }

@@ -7,14 +7,13 @@
 use std::collections::BTreeMap;
 
 use cabloy_model::{
-    files::agent_config::AgentFile,
     redis_edit::{Blocks, RoleConnection, Unverified},
     switchover::{describe_refusal, refusal_timeout},
 };
 use jiff::Timestamp;
 
 use super::results::TestResults;
-use crate::{boot::Boot, validate::ValidatedCluster};
+use crate::build::placement::Placements;
 
 /// State of the test of all servers that new pods would borrow.
 #[derive(Default)]
@@ -31,14 +30,13 @@ pub(super) struct BorrowedServers {
 impl BorrowedServers {
     /// `refused_since` is that of the last reconcile.
     pub(super) fn evaluate(
-        wanted: &ValidatedCluster,
-        file: &AgentFile,
+        placements: &Placements,
         results: &TestResults<'_>,
         refused_since: Option<Timestamp>,
         now: Timestamp,
     ) -> Self {
         let mut servers = Self::default();
-        for (id, entry) in entries(wanted, file) {
+        for (id, entry) in entries(placements) {
             if let Some(error) = results.error(&entry.connection)
                 && let Some(timeout) = refusal_timeout(error.reason)
             {
@@ -66,28 +64,25 @@ impl BorrowedServers {
 }
 
 /// Returns one entry for each active location that a client leaves, by the ID of the location.
-fn entries(wanted: &ValidatedCluster, file: &AgentFile) -> BTreeMap<String, Unverified> {
+fn entries(placements: &Placements) -> BTreeMap<String, Unverified> {
     let mut entries = BTreeMap::new();
-    for (name, client) in Boot::wanted(wanted).clients {
-        let Some(active) = file.switchovers.active.get(&name) else {
+    for (_, row) in placements.rows() {
+        let Some(active) = row.borrowed_server() else {
             continue;
         };
-        if active.location.server == client.location.server || wanted.adopted.stays(&name) {
-            continue;
-        }
         let entry = Unverified {
             connection: RoleConnection {
-                role: client.role,
-                client: active.location.client.clone(),
+                role: row.wanted.role.clone(),
+                client: active.client.clone(),
             },
-            prefix: client.prefix,
+            prefix: row.wanted.prefix.clone(),
             blocks: Blocks::Edit,
             withdrawn: false,
             is_left: true,
             incoming: Vec::new(),
             search: None,
         };
-        entries.entry(active.location.id.clone()).or_insert(entry);
+        entries.entry(active.id.clone()).or_insert(entry);
     }
     entries
 }

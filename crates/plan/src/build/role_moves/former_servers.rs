@@ -9,15 +9,15 @@ use cabloy_model::{
     role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
 };
 
-use super::{Boots, is_database_copy, progress, used_servers};
-use crate::{observed::ObservedState, validate::ValidatedCluster};
+use super::{is_database_copy, progress};
+use crate::{build::placement::Placements, observed::ObservedState, validate::ValidatedCluster};
 
 /// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
 /// left anything there.
 pub(super) fn former_servers(
     validated: &ValidatedCluster,
     observed: &ObservedState,
-    boots: &Boots,
+    placements: &Placements,
     open: &[RoleMove],
     ended: &[RoleMove],
 ) -> Vec<FormerServer> {
@@ -54,7 +54,7 @@ pub(super) fn former_servers(
             .iter()
             .filter(is_for_role)
             .map(|finished| (finished.from.server(), end_of(finished, observed)));
-        for used in used_servers(validated, boots, name) {
+        for used in placements.used(name) {
             ends.insert(used.client.server(), MoveEnd::NotWanted);
         }
         // Keys and jobs of one role end at different times. If either has stayed behind, the other must not hide that.

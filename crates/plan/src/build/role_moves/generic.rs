@@ -1,86 +1,20 @@
-//! What a move needs to know of a generic app: the operator cannot lead it, and knows few prefixes of its keys.
+//! What a move needs to know of a generic app: only its manifests can lead it to another server.
 
-use std::collections::BTreeSet;
-
-use cabloy_crds::resource::redis::{DataMove, Redis};
 use cabloy_model::{
     enums::Framework,
     names::{DEFAULT_CONNECTION, QUEUE_ROLE, REDLOCK_ROLE},
     object_names::role_config_map,
     redis_client::RedisClient,
     redis_edit::RoleConnection,
-    role_contents::RoleContents,
-    switchover::{Location, NamedClient, NamedClients},
 };
 
-use super::{Boots, boots, used_servers};
 use crate::{
-    build::{containers, role_config_map::leads_to, workload_revisions::is_newest},
+    build::{
+        containers, placement::Placements, role_config_map::leads_to, workload_revisions::is_newest,
+    },
     observed::ObservedState,
     validate::{ValidatedCluster, Workload},
 };
-
-/// Returns one client for each role. A role that an edit has removed uses `default`, and may have keys elsewhere.
-pub(super) fn clients(
-    validated: &ValidatedCluster,
-    observed: &ObservedState,
-    boots: &Boots,
-) -> NamedClients {
-    let mut connections = validated.connections();
-    let default = connections
-        .iter()
-        .find(|connection| connection.role == DEFAULT_CONNECTION)
-        .map(|connection| connection.client.clone());
-    if let Some(default) = default {
-        let of_pods = boots.iter().flat_map(|(connections, _)| connections);
-        let moves = observed.agent_file.iter().flat_map(|file| &file.moves);
-        let removed: BTreeSet<_> = of_pods
-            .map(|connection| &connection.role)
-            .chain(moves.map(|open| &open.role))
-            .filter(|role| validated.role(role).is_none())
-            .collect();
-        connections.extend(removed.into_iter().map(|role| RoleConnection {
-            role: role.clone(),
-            client: default.clone(),
-        }));
-    }
-
-    let named = |RoleConnection { role, client }| {
-        let named = NamedClient {
-            role: role.clone(),
-            location: Location::of(&client),
-            prefix: client.key_prefix.filter(|prefix| !prefix.is_empty()),
-        };
-        (role, named)
-    };
-    connections.into_iter().map(named).collect()
-}
-
-/// Returns the field `move` of a role. A removed role keeps its last one, so that a revert takes the keys back.
-pub(super) fn written_move(
-    validated: &ValidatedCluster,
-    observed: &ObservedState,
-    role: &str,
-) -> Option<DataMove> {
-    if validated.role(role).is_some() {
-        return validated.spec.redis.roles.get(role)?.data_move;
-    }
-    let file = observed.agent_file.as_ref()?;
-    let mut moves = file.moves.iter();
-    if moves.any(|open| open.role == role && open.copies_database()) {
-        return Some(DataMove::Copy);
-    }
-    let applied: Redis = serde_json::from_value(file.operator_state.redis.applied.clone()?).ok()?;
-    applied.roles.get(role)?.data_move
-}
-
-/// Returns whether a role can have `move: Copy`.
-pub(super) fn allows_copy(role: &str) -> bool {
-    !matches!(
-        RoleContents::of(Framework::Generic, role),
-        RoleContents::Locks | RoleContents::Jobs | RoleContents::Messages | RoleContents::Counters
-    )
-}
 
 /// Returns for each workload whether its manifest leads it from one server to the other, through one of these roles.
 fn followers(
@@ -151,7 +85,7 @@ pub fn unfollowed_roles(validated: &ValidatedCluster, observed: &ObservedState) 
     if validated.app.framework != Framework::Generic {
         return Vec::new();
     }
-    let boots = boots(observed);
+    let placements = Placements::derive(validated, observed);
     let mut unfollowed = Vec::new();
     let mut follows_any = false;
     for RoleConnection { role, client: to } in validated.connections() {
@@ -160,7 +94,7 @@ pub fn unfollowed_roles(validated: &ValidatedCluster, observed: &ObservedState) 
                 .queues
                 .as_ref()
                 .is_some_and(|queues| queues.role == role);
-        let mut left = used_servers(validated, &boots, &role);
+        let mut left = placements.used(&role).to_vec();
         left.retain(|used| used.client.server() != to.server());
         if role == REDLOCK_ROLE || left.is_empty() {
             continue;

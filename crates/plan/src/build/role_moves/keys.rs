@@ -1,111 +1,60 @@
-//! Finds the keys that an edit of a role copies or empties on the new server.
+//! Combines the keys of the clients into the prefixes that a move copies or empties on the new server.
 //!
-//! A move of keys does what a switchover would have done, as far as a prefix is known. It leaves out locks and the
-//! counters of limiters, because a copy that lags behind would block the app. The test of an edit asks for the same
-//! prefixes. In a generic app, a role without `keyPrefix` has the empty prefix: all keys that belong to nothing else.
+//! The test of an edit asks for the same prefixes. In a generic app, a role without `keyPrefix` has the empty prefix:
+//! all keys that belong to nothing else.
 
 use cabloy_crds::resource::redis::DataMove;
 use cabloy_model::{
-    enums::Framework,
-    framework_keys::usual_prefix,
-    names::{DEFAULT_CONNECTION, KEY_PREFIX},
-    redis_client::RedisClient,
+    names::KEY_PREFIX,
     redis_edit::{EditTest, IncomingKeys, KeySearch, RoleConnection},
-    role_contents::{RoleContents, SUMMER_ROLE},
+    role_contents::RoleContents,
     role_move::{MovedData, Ownership, RoleMove},
-    switchover::{NamedClient, SwitchoverState},
 };
 
-use super::{Boots, UsedServer, boots, generic, used_servers};
 use crate::{
-    boot::Boot,
-    build::{Switchovers, client_keys::switched_client},
+    build::placement::{ClientKeys, Placements, Route, UsedServer},
     observed::ObservedState,
     validate::{RoleData, ValidatedCluster},
 };
 
-/// Keys of one client of the app.
-struct ClientKeys {
-    name: String,
-    role: String,
-    /// Server in the resource.
-    to: RedisClient,
-    prefix: String,
-    is_copied: bool,
-    is_emptied: bool,
-    /// Field `move` of its role.
-    written: Option<DataMove>,
-    /// Servers that have these keys, or that pods will use for them.
-    used: Vec<UsedServer>,
-}
-
-impl ClientKeys {
-    fn comes_from(&self, server: &str) -> bool {
-        self.used.iter().any(|used| used.client.server() == server)
-    }
-
-    fn is_changed(&self) -> bool {
-        self.is_copied || self.is_emptied
-    }
-}
-
 /// Keys of all clients whose prefix is known.
 pub(super) struct AppKeys<'a> {
     validated: &'a ValidatedCluster,
-    clients: Vec<ClientKeys>,
+    placements: &'a Placements,
 }
 
 impl<'a> AppKeys<'a> {
-    pub(super) fn new(
-        validated: &'a ValidatedCluster,
-        observed: &ObservedState,
-        boots: &Boots,
-    ) -> Self {
-        let named = if validated.app.framework == Framework::Generic {
-            generic::clients(validated, observed, boots)
-        } else {
-            Boot::wanted(validated).clients
-        };
-        let clients = named
-            .iter()
-            .filter_map(|(name, client)| client_keys(validated, observed, boots, name, client))
-            .collect();
-        Self { validated, clients }
-    }
-
-    /// Leaves the clients that have a switchover to it, and adds the servers that given up ones have borrowed.
-    pub(super) fn without_switchovers(mut self, switchovers: &Switchovers) -> Self {
-        for client in &mut self.clients {
-            if switchovers.state.active.contains_key(&client.name)
-                || switchovers.has_role(&client.role, &client.to.server())
-            {
-                client.is_copied = false;
-                client.is_emptied = false;
-            }
-            let borrowed = switchovers.given_up.get(&client.name);
-            client.used.extend(borrowed.map(UsedServer::borrowed));
+    pub(super) fn new(validated: &'a ValidatedCluster, placements: &'a Placements) -> Self {
+        Self {
+            validated,
+            placements,
         }
-        self
     }
 
-    /// Returns each role with keys that may move, its server, and the servers in use. [`Self::describe`] adds the keys.
-    pub(super) fn roles(&self) -> Vec<(RoleData, RedisClient, Vec<UsedServer>)> {
-        let mut roles: Vec<(RoleData, RedisClient, Vec<UsedServer>)> = Vec::new();
-        for client in self.clients.iter().filter(|client| client.is_changed()) {
-            let used = client.used.clone();
-            if let Some((.., known)) = roles.iter_mut().find(|(data, ..)| data.role == client.role)
+    /// Returns a route for each role with keys that may move. [`Self::describe`] adds the keys.
+    pub(super) fn routes(&self) -> Vec<Route> {
+        let mut routes: Vec<Route> = Vec::new();
+        for client in self.placements.keys().filter(|client| client.is_changed()) {
+            let sources = client.sources.clone();
+            if let Some(known) = routes
+                .iter_mut()
+                .find(|known| known.data.role == client.role)
             {
-                known.extend(used);
+                known.sources.extend(sources);
             } else {
                 let data = RoleData {
                     role: client.role.clone(),
                     data: MovedData::keys(&[]),
                     ownership: Ownership::Declared,
                 };
-                roles.push((data, client.to.clone(), used));
+                routes.push(Route {
+                    data,
+                    to: client.to.clone(),
+                    sources,
+                });
             }
         }
-        roles
+        routes
     }
 
     /// Writes into a move which keys it copies and empties. It keeps them when no pod names its old server any more.
@@ -114,7 +63,7 @@ impl<'a> AppKeys<'a> {
         let is_new = open.prefixes().is_empty();
         if is_new {
             let mut copied = Vec::new();
-            for client in &self.clients {
+            for client in self.placements.keys() {
                 if client.role != open.role || !client.comes_from(&from) {
                     continue;
                 }
@@ -129,8 +78,11 @@ impl<'a> AppKeys<'a> {
         }
 
         // A process may report only after the edit that a client has its keys elsewhere.
-        for client in &self.clients {
-            if client.role == open.role && self.validated.adopted.stays(&client.name) {
+        for (_, row) in self.placements.rows() {
+            if let Some(client) = &row.keys
+                && client.role == open.role
+                && row.data.stays()
+            {
                 let mut copied = open.copied_prefixes();
                 copied.retain(|prefix| *prefix != client.prefix);
                 open.data = MovedData::keys(&copied);
@@ -139,13 +91,13 @@ impl<'a> AppKeys<'a> {
         }
 
         let mut of_role = self
-            .clients
-            .iter()
+            .placements
+            .keys()
             .filter(|client| client.role == open.role);
         open.is_optional = !of_role.any(|client| client.written == Some(DataMove::Copy));
         let to = open.to.server();
         let is_shared = |cache: &String| {
-            let others = self.clients.iter().filter(|other| !other.is_emptied);
+            let others = self.placements.keys().filter(|other| !other.is_emptied);
             others
                 .filter(|other| other.to.server() == to && !other.prefix.is_empty())
                 .filter(|other| other.role != open.role || other.prefix != *cache)
@@ -155,7 +107,7 @@ impl<'a> AppKeys<'a> {
         };
         open.emptied.retain(|cache| !is_shared(cache));
         let mut others = self.other_prefixes(&open.role, &open.prefixes(), &from, &to);
-        // After the rollout, a role that has come along looks like one that was there before.
+        // After the rollout we cannot tell which roles moved together. Keep the list from the start of the move.
         others.retain(|other| is_new || !other.is_empty() || open.other_prefixes.contains(other));
         open.other_prefixes = others;
     }
@@ -168,8 +120,8 @@ impl<'a> AppKeys<'a> {
         };
         let overlaps = |other: &str| prefixes.iter().any(|own| overlap(own, other));
         let of_clients = self
-            .clients
-            .iter()
+            .placements
+            .keys()
             .filter(|other| other.role != role)
             // A role without a prefix has no claim to the keys of one that has a prefix.
             .filter(|other| !other.prefix.is_empty() || prefixes.contains(&other.prefix))
@@ -194,15 +146,11 @@ impl<'a> AppKeys<'a> {
 /// Returns the keys and jobs that an edit brings to the server of a connection, for its test.
 pub(crate) fn incoming_keys(
     wanted: &ValidatedCluster,
-    observed: &ObservedState,
+    placements: &Placements,
     connection: &RoleConnection,
     test: &EditTest,
 ) -> Vec<IncomingKeys> {
-    let boots = boots(observed);
     let to = connection.client.server();
-    let no_state = SwitchoverState::default();
-    let file = observed.agent_file.as_ref();
-    let active = &file.map_or(&no_state, |file| &file.switchovers).active;
     // A client that is there already needs no proof.
     let source = |used: &[UsedServer]| {
         let ready = || used.iter().filter(|used| used.was_ready);
@@ -211,20 +159,23 @@ pub(crate) fn incoming_keys(
         first.map(|used| used.client.clone())
     };
 
-    let keys = AppKeys::new(wanted, observed, &boots);
+    let keys = AppKeys::new(wanted, placements);
     let mut incoming: Vec<IncomingKeys> = Vec::new();
-    // The answer to a question starts no new test.
+    // Test undecided roles now, because writing `move: Copy` later starts no new test.
     let may_come =
         |client: &&ClientKeys| client.is_changed() || test.undecided.contains_key(&client.role);
-    for client in keys.clients.iter().filter(may_come) {
+    for (_, row) in placements.rows() {
+        let Some(client) = row.keys.as_ref().filter(may_come) else {
+            continue;
+        };
         // The caches of CabloyJS 4 have no role, and so the first role on their server tests them.
         let tested_by = wanted.connections().into_iter().find(|other| {
             let has_role = wanted.role(&client.role).is_some();
             other.client.server() == client.to.server() && (other.role == client.role || !has_role)
         });
-        let from = match active.get(&client.name) {
-            Some(active) => Some(active.location.client.clone()),
-            None => source(&client.used),
+        let from = match &row.active {
+            Some(active) => Some(active.client.clone()),
+            None => source(&client.sources),
         };
         let Some(from) = from.filter(|from| from.server() != to) else {
             continue;
@@ -241,18 +192,15 @@ pub(crate) fn incoming_keys(
         });
     }
 
-    for role_data in &wanted.role_data {
+    for route in placements.jobs_and_messages() {
+        let role_data = &route.data;
         let MovedData::Jobs { prefix } = &role_data.data else {
             continue;
         };
         if role_data.role != connection.role || role_data.ownership == Ownership::Guessed {
             continue;
         }
-        let role = super::canonical_role(&role_data.role, &role_data.data);
-        if wanted.adopted.stays(role) {
-            continue;
-        }
-        let from = source(&used_servers(wanted, &boots, role));
+        let from = source(&route.sources);
         incoming.extend(from.map(|from| IncomingKeys {
             from,
             prefix: format!("{prefix}:"),
@@ -268,12 +216,16 @@ pub fn key_searches(
     wanted: &ValidatedCluster,
     observed: &ObservedState,
 ) -> Vec<(RoleConnection, KeySearch)> {
-    let keys = AppKeys::new(wanted, observed, &boots(observed));
-    let without_prefix = || {
-        keys.clients
-            .iter()
-            .filter(|client| client.prefix.is_empty())
-    };
+    undecided_keys(wanted, &Placements::derive(wanted, observed))
+}
+
+/// Does the work of [`key_searches`] for a caller that has the table.
+pub(crate) fn undecided_keys(
+    wanted: &ValidatedCluster,
+    placements: &Placements,
+) -> Vec<(RoleConnection, KeySearch)> {
+    let keys = AppKeys::new(wanted, placements);
+    let without_prefix = || placements.keys().filter(|client| client.prefix.is_empty());
     let is_undecided = |client: &&ClientKeys| {
         let contents = RoleContents::of(wanted.app.framework, &client.role);
         client.written.is_none() && !contents.is_cache()
@@ -282,7 +234,7 @@ pub fn key_searches(
     let mut searches = Vec::new();
     for client in without_prefix().filter(is_undecided) {
         let to = client.to.server();
-        for used in client.used.iter().filter(|used| used.was_ready) {
+        for used in client.sources.iter().filter(|used| used.was_ready) {
             let from = used.client.server();
             let is_copied = without_prefix()
                 .any(|other| other.is_copied && other.to.server() == to && other.comes_from(&from));
@@ -300,66 +252,6 @@ pub fn key_searches(
         }
     }
     searches
-}
-
-fn client_keys(
-    validated: &ValidatedCluster,
-    observed: &ObservedState,
-    boots: &Boots,
-    name: &str,
-    client: &NamedClient,
-) -> Option<ClientKeys> {
-    let app = &validated.app;
-    let switched = switched_client(validated, name, client);
-    let is_generic = app.framework == Framework::Generic;
-    let written = if is_generic {
-        generic::written_move(validated, observed, &client.role)
-    } else {
-        let role = validated.spec.redis.roles.get(&client.role);
-        role.and_then(|role| role.data_move)
-    };
-    let prefix = match client.prefix.clone().or(switched.emptied.clone()) {
-        Some(prefix) => prefix,
-        None if is_generic && generic::allows_copy(name) => String::new(),
-        None => return None,
-    };
-    let contents = switched.contents(app.framework);
-    let role = validated.role(&client.role);
-    let to = match role.and_then(|role| role.clients().first()) {
-        Some(own) if contents != RoleContents::Locks => own.clone(),
-        Some(_) | None => client.location.client.clone(),
-    };
-
-    let stands_for_summer = app.framework == Framework::Cabloy4
-        && name == DEFAULT_CONNECTION
-        && client.prefix.is_none();
-    let known_as = if stands_for_summer { SUMMER_ROLE } else { name };
-    let is_copied = if prefix.is_empty() {
-        written == Some(DataMove::Copy)
-    } else {
-        switched.copied.is_some()
-            && written != Some(DataMove::None)
-            && !matches!(contents, RoleContents::Locks | RoleContents::Counters)
-    };
-    let mut used = used_servers(validated, boots, known_as);
-    // No key is renamed, so those with a former prefix stay behind.
-    used.retain(|used| {
-        let written = used.client.key_prefix.clone();
-        let before = written.or_else(|| usual_prefix(app.framework, &app.name, name));
-        let is_renamed = used.client.key_prefix != to.key_prefix
-            && before.is_some_and(|before| before != prefix);
-        !(is_copied && is_renamed) || prefix.is_empty()
-    });
-    Some(ClientKeys {
-        name: name.to_owned(),
-        role: client.role.clone(),
-        to,
-        prefix,
-        is_copied,
-        is_emptied: switched.emptied.is_some(),
-        written,
-        used,
-    })
 }
 
 fn overlap(one: &str, other: &str) -> bool {

@@ -5,6 +5,7 @@ mod generic;
 mod keys;
 mod old_servers;
 mod ownership;
+mod placements;
 mod progress;
 mod removal;
 mod secrets;
@@ -34,6 +35,16 @@ use crate::{
     validate::tests::sound,
     workload::{LiveWorkload, WorkloadRef},
 };
+
+/// Plans the moves as if these were the switchovers.
+fn plan(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    switchovers: Switchovers,
+) -> RoleMoves {
+    let placements = Placements::derive(validated, observed);
+    super::plan(validated, observed, &placements, switchovers)
+}
 
 /// App with its pods, and the servers where its queue has jobs.
 struct World {

@@ -15,7 +15,7 @@ use cabloy_model::{
 };
 
 use super::{Planner, Register, SwitchoverReports, registers};
-use crate::boot::server_for_role;
+use crate::{boot::server_for_role, build::placement::switches_role};
 
 /// Reason why an edit gets no switchover.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -248,7 +248,7 @@ impl Planner<'_> {
             });
             let mut new_servers = servers(&wanted, role, framework).into_iter();
             let has_switchover = self.next.state.active.contains_key(role)
-                || new_servers.any(|to| self.next.has_role(role, &to));
+                || new_servers.any(|to| switches_role(&self.next.state, role, &to));
             if role == QUEUE_ROLE || !is_edited || (has_switchover && !obstacles.contains_key(role))
             {
                 continue;

@@ -27,7 +27,7 @@ impl Planner<'_> {
         let awaits_report = open
             .clients
             .iter()
-            .any(|client| self.validated.adopted.awaits_report(&client.name));
+            .any(|client| self.placements.awaits_report(&client.name));
         let may_copy = has_new_pod && in_the_way == 0 && !is_unverified && !awaits_report;
 
         match (&open.stage, reports.incarnation()) {

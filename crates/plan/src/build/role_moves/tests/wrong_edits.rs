@@ -2,7 +2,7 @@
 
 use cabloy_model::{
     problem::ProblemKind,
-    redis_edit::{EditStep, TestFailure},
+    redis_edit::{Blocks, EditStep, TestFailure},
     reports::{agent_problem::Problem, agent_status::ConnectionTest},
     switchover::Stage,
 };
