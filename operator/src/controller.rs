@@ -1,10 +1,12 @@
-//! Reconciles a resource in five steps:
+//! Reconciles a resource in six steps:
 //!
 //! 1. [`dereference`] reads the related objects.
 //! 2. [`cabloy_plan::validate`] checks the resource and fills in defaults. It is a pure function.
-//! 3. [`cabloy_plan::build`] renders everything to write. It is a pure function.
-//! 4. [`apply`] writes the objects that differ.
-//! 5. [`status`] and [`events`] describe the result, and [`status_writer`] writes it.
+//! 3. [`cabloy_plan::test_edit`] and [`cabloy_plan::plan_edit`] handle an edit of Redis: which settings apply, and how
+//!    the data follows them. They are pure functions.
+//! 4. [`cabloy_plan::build`] renders everything to write. It is a pure function.
+//! 5. [`apply`] writes the objects that differ.
+//! 6. [`status`] and [`events`] describe the result, and [`status_writer`] writes it.
 //!
 //! [`manager`] starts the watches. [`triggers`] and [`requeue`] decide when a resource is reconciled. [`cleanup`]
 //! releases the workloads of deleted resources.
@@ -55,13 +57,13 @@ pub enum Error {
     /// Step 1 failed.
     #[error(transparent)]
     Dereference(#[from] dereference::Error),
-    /// Step 3 failed.
-    #[error(transparent)]
-    Build(#[from] cabloy_plan::BuildError),
     /// Step 4 failed.
     #[error(transparent)]
-    Apply(#[from] apply::Error),
+    Build(#[from] cabloy_plan::BuildError),
     /// Step 5 failed.
+    #[error(transparent)]
+    Apply(#[from] apply::Error),
+    /// Step 6 failed.
     #[error(transparent)]
     Status(#[from] status_writer::WriteError),
 }
@@ -140,7 +142,7 @@ async fn reconcile_steps(
     Ok(requeue.into_action())
 }
 
-/// Runs the five steps. `spec` is an error if it exceeds a limit, which counts as a failed validation.
+/// Runs the six steps. `spec` is an error if it exceeds a limit, which counts as a failed validation.
 ///
 /// The pure steps run in `block_in_place`, so that a costly resource does not delay other tasks.
 async fn run_steps(
@@ -209,30 +211,35 @@ async fn run_steps(
     if let Err(BuildError::Refused(error)) = cabloy_plan::check_named_keys(&validated, &observed) {
         return refuse(&[error], &observed).await;
     }
+
+    // 3. edit of Redis
     let validated = block_in_place(|| cabloy_plan::test_edit(validated, requests, &observed));
     status_log::redis_edit(&validated.redis_edit);
-    observed.ungated = dereference::ungated::read(client, &validated, &observed).await?;
+    let edit = block_in_place(|| cabloy_plan::plan_edit(&validated, &observed));
 
-    // 3. build
-    let mut built = block_in_place(|| cabloy_plan::build(&validated, &observed, settings));
+    // 4. build
+    observed.ungated = dereference::ungated::read(client, &validated, &observed).await?;
+    let mut built = block_in_place(|| cabloy_plan::build(&validated, edit, &observed, settings));
     if built.as_ref().is_ok_and(Prepared::restarts_pods)
         && dereference::poll_before_restart(&context.agents, &mut observed).await
     {
-        built = block_in_place(|| cabloy_plan::build(&validated, &observed, settings));
+        // The new answers may also report on adopted clients and on moves.
+        let edit = block_in_place(|| cabloy_plan::plan_edit(&validated, &observed));
+        built = block_in_place(|| cabloy_plan::build(&validated, edit, &observed, settings));
     }
     let prepared = match built {
         Err(BuildError::Refused(error)) => return refuse(&[error], &observed).await,
         built => built?,
     };
 
-    // 4. apply
+    // 5. apply
     let applied = apply::apply(client, &context.cache, identity, &observed, prepared).await?;
     metrics.record_writes("objects", applied.writes);
     record_applied(context, identity, &applied);
     let stopped = apply::ungated::stop(client, &validated, &observed, &applied).await;
 
-    // 5. status
-    // Step 4 may have written a workload, and failed at the next one. A retry finds the first one unchanged, and has
+    // 6. status
+    // Step 5 may have written a workload, and failed at the next one. A retry finds the first one unchanged, and has
     // no notice for it. So publish the notices before the error is returned.
     status_writer::publish_notices(identity, &applied, context).await;
     status_writer::publish_job_events(identity, &observed, context).await;

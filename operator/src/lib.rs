@@ -3,7 +3,7 @@
 //! `crds` defines the resource, and `crates/plan` renders the `ConfigMaps` and the sidecar. The agents elect their
 //! leader with `crates/redlock`, and the leader schedules with `crates/engine`. The dashboard is part of `cli`.
 //!
-//! * `controller` reconciles each resource in five steps.
+//! * `controller` reconciles each resource in six steps.
 //! * `watches` follows the objects of the cluster. `agent_poller` polls the agents, and `terminated_pods` finds pods
 //!   whose runs have no result. `observe` reads all of this once, for the command `cabloy`.
 //! * `signing` makes the keys that sign calls to the app.

@@ -184,7 +184,8 @@ impl<A: App> Shop<A> {
         };
         let validated = cabloy_plan::validate(&identity, &spec, requests, self.observed.at)
             .map_err(|errors| anyhow!("{errors:?}"))?;
-        let prepared = cabloy_plan::build(&validated, &self.observed, &self.settings)?;
+        let edit = cabloy_plan::plan_edit(&validated, &self.observed);
+        let prepared = cabloy_plan::build(&validated, edit, &self.observed, &self.settings)?;
         self.adoption_advice = cabloy_plan::adoption_advice(&validated, &self.observed);
 
         self.events.extend(

@@ -21,7 +21,7 @@ use cabloy_crds::resource::CabloyCluster;
 use cabloy_operator::observe_once;
 use cabloy_plan::{
     ObservedState, Prepared, Requests, Settings, ValidatedCluster, WorkloadPlan, build,
-    due_startups, test_edit,
+    due_startups, plan_edit, test_edit,
 };
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
@@ -118,7 +118,8 @@ impl Input<'_> {
         settings: &Settings,
     ) -> Result<(Prepared, Report), Failure> {
         let refused = |error| self.refused(&self.manifest.mistakes(&[error]));
-        let prepared = build(planned, observed, settings).map_err(refused)?;
+        let edit = plan_edit(planned, observed);
+        let prepared = build(planned, edit, observed, settings).map_err(refused)?;
         let due = due_startups(planned, observed, &prepared, settings).map_err(refused)?;
         let warnings = planned
             .warnings

@@ -1,34 +1,27 @@
 //! Renders all objects to write: the `ConfigMaps` of the roles and of the agents, and for each workload its injected
 //! fields and its boot `ConfigMap`. It writes nothing itself: the operator applies the result.
 
-mod adoption;
 mod agent_file;
 mod agent_resources;
 mod app_port;
 mod boot_config_map;
-mod containers;
 mod fixed_prefixes;
-mod former_secrets;
+pub(crate) mod former_secrets;
 mod incidents;
 mod injection;
 mod master_sets;
 mod notices;
 mod password_changes;
-pub(crate) mod placement;
-mod port_detection;
 mod pre_stop;
 mod probes;
 mod request_times;
 mod resource_identity;
 mod role_config_map;
-mod role_moves;
 mod secret_names;
 mod startup_forecast;
 mod startup_images;
 mod startup_revisions;
-mod switchovers;
 mod workload_problems;
-mod workload_revisions;
 
 use std::{
     borrow::Cow,
@@ -47,30 +40,27 @@ use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde_json::Value;
 
-pub use adoption::adoption_advice;
 pub use agent_resources::is_quota_used_up;
 pub use app_port::{UndeclaredPort, undeclared_ports};
-pub use boot_config_map::{BootConfig, PRELOAD, RUNNER};
+pub use boot_config_map::BootConfig;
 pub use injection::agent_update_advice;
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
-pub use role_config_map::{FLAT_KEYS, check_named_keys};
-pub use role_moves::{RoleMoves, key_searches, pods_on_old_server, progress, unfollowed_roles};
-pub(crate) use role_moves::{incoming_keys, undecided_keys};
+pub use role_config_map::check_named_keys;
 pub use startup_forecast::{DueStartup, due_startups};
 pub use startup_images::{ChangedImage, changed_images};
-pub use switchovers::{Obstacle, SwitchoverReports, Switchovers, pods_in_the_way};
 
 use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, signing_secret,
 };
 
-use self::{placement::Placements, secret_names::SecretNames};
+use self::secret_names::SecretNames;
 use crate::{
     boot::Boot,
     error::ValidationError,
     injected_fields::InjectedFields,
     limits::MAX_FILES,
     observed::ObservedState,
+    redis_edit::{EditPlan, RoleMoves},
     request_receipts::settle_requests,
     validate::{ClusterRef, Requests, ValidatedCluster, Watched, size},
     workload::{LiveWorkload, WorkloadRef},
@@ -190,19 +180,17 @@ impl Prepared {
     }
 }
 
-/// Renders all objects to write.
+/// Renders all objects to write. `edit` is the result of [`crate::plan_edit`] for the same resource and state.
 ///
 /// # Errors
 /// The agents' files are too large, a workload would lose a key, or a file cannot be written as JSON.
 pub fn build(
     validated: &ValidatedCluster,
+    edit: EditPlan,
     observed: &ObservedState,
     settings: &Settings,
 ) -> Result<Prepared, BuildError> {
-    let placements = Placements::derive(validated, observed);
-    let switchovers = switchovers::plan(validated, observed, &placements);
-    let moves = role_moves::plan(validated, observed, &placements, switchovers);
-    let adopted = placements.adopted;
+    let EditPlan { moves, adopted } = edit;
     let identity = &validated.identity;
     let fixed_prefixes = fixed_prefixes::inherit(validated, observed);
     let boot = boot_config_map::boot(validated, &adopted, fixed_prefixes.as_ref())?;
@@ -486,4 +474,4 @@ pub fn labels(identity: &ClusterRef) -> BTreeMap<String, String> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

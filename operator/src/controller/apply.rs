@@ -1,4 +1,4 @@
-//! Step 4 (client): writes only the objects that differ.
+//! Step 5 (client): writes only the objects that differ.
 
 pub mod config_maps;
 mod config_sync;

@@ -374,7 +374,7 @@ fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<
     let has_cluster_label = map.labels().contains_key(CLUSTER_LABEL);
     let text = map.data.as_ref().and_then(|data| data.get(file));
     match text.map(|text| format::read(text)).transpose() {
-        // Step 4 reports a foreign `ConfigMap` as a conflict.
+        // Step 5 reports a foreign `ConfigMap` as a conflict.
         Err(error) if !has_cluster_label => {
             let error = logging::json_error(&error);
             if logging::is_new((map.uid(), file, &error)) {

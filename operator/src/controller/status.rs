@@ -1,4 +1,4 @@
-//! Step 5: computes the status of a resource. `status_writer` writes it.
+//! Step 6: computes the status of a resource. `status_writer` writes it.
 //!
 //! Each problem is a [`Finding`]. The other modules collect them, and `conditions` turns them into conditions.
 

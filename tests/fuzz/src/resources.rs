@@ -51,7 +51,9 @@ pub(crate) fn validate(
 
 /// Returns the file of the agents as they read it. `None` if there are no agents.
 pub(crate) fn agent_file(validated: &ValidatedCluster) -> Option<AgentFile> {
-    let built = cabloy_plan::build(validated, &ObservedState::default(), &Settings::default());
+    let observed = ObservedState::default();
+    let edit = cabloy_plan::plan_edit(validated, &observed);
+    let built = cabloy_plan::build(validated, edit, &observed, &Settings::default());
     let config_maps = built.unwrap_or_else(|error| panic!("{error}")).config_maps;
     let file = config_maps
         .into_iter()

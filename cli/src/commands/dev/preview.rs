@@ -4,7 +4,7 @@ use cabloy_model::object_names::role_config_map;
 use cabloy_model::redis_client::{RedisClient, RoleFile};
 use cabloy_plan::{
     BuildError, LiveWorkload, ObservedState, ResolvedRole, Settings, ValidatedCluster,
-    WorkloadPlan, WorkloadRef, build,
+    WorkloadPlan, WorkloadRef, build, plan_edit,
 };
 use serde_json::json;
 
@@ -59,7 +59,8 @@ impl Preview {
                 .workloads
                 .insert(workload.reference.clone(), Some(live));
         }
-        let prepared = build(validated, &observed, &Settings::default())?;
+        let edit = plan_edit(validated, &observed);
+        let prepared = build(validated, edit, &observed, &Settings::default())?;
         Ok(Self {
             roles: validated
                 .roles

@@ -4,7 +4,7 @@ use std::fs;
 
 use cabloy_crds::resource::CabloyCluster;
 use cabloy_model::object_names::{agent_config_map, role_config_map};
-use cabloy_plan::{ObservedState, Settings, build};
+use cabloy_plan::{ObservedState, Settings, build, plan_edit};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use kube::ResourceExt as _;
@@ -152,7 +152,9 @@ fn mounted(cluster: &CabloyCluster) -> TempDir {
         agent_resources: ResourceRequirements::default(),
     };
     let validated = crate::model::app::build::validated(cluster, Timestamp::now()).unwrap();
-    let prepared = build(&validated, &ObservedState::default(), &settings).unwrap();
+    let observed = ObservedState::default();
+    let edit = plan_edit(&validated, &observed);
+    let prepared = build(&validated, edit, &observed, &settings).unwrap();
     let folder = TempDir::new().unwrap();
     let mount = |name: String, path: &str| {
         let map = prepared

@@ -16,23 +16,26 @@ use cabloy_model::{
     syntax::digest::hex,
 };
 
-use super::app_port::{common_port, follows_manifests, is_port_of_other_container, port};
-use super::master_sets::{epoch_clock, with_master_sets, without_abandoned};
-use super::role_moves::RoleMoves;
-use super::secret_names::SecretNames;
-use super::startup_revisions::{
-    TaskInputs, finished_startups, succeeded_pod_startups, task_revisions, with_block_keys,
+use super::{
+    app_port::{common_port, follows_manifests, is_port_of_other_container, port},
+    incidents,
+    master_sets::{epoch_clock, with_master_sets, without_abandoned},
+    request_times, resource_identity,
+    secret_names::SecretNames,
+    startup_images,
+    startup_revisions::{
+        TaskInputs, finished_startups, succeeded_pod_startups, task_revisions, with_block_keys,
+    },
+    workload_problems::workload_problems,
 };
-use super::workload_problems::workload_problems;
-use super::workload_revisions::{first_seen, is_newest, owner, position};
-use super::{incidents, request_times, resource_identity, startup_images};
-use crate::request_receipts::settle_requests;
-use crate::terminations::most_recent;
 use crate::{
-    adopted_clients::AdoptedClients,
     observed::{ObservedState, PollResult},
+    redis_edit::{AdoptedClients, RoleMoves},
+    request_receipts::settle_requests,
+    terminations::most_recent,
     validate::{AgentSettings, ResolvedRole, ValidatedCluster},
     workload::LiveWorkload,
+    workload_revisions::{first_seen, is_newest, owner, position},
 };
 
 /// Minimum increase of the token that causes a write on its own. Each write reaches every pod.

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use cabloy_model::files::agent_config::UnprobedPort;
 use cabloy_model::names::DEFAULT_APP_PORT;
 
-use super::{containers, port_detection};
 use crate::{
+    containers,
     observed::ObservedState,
+    port_detection,
     validate::{ValidatedCluster, Workload},
     workload::{LiveWorkload, WorkloadRef},
 };

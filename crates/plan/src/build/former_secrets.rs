@@ -15,8 +15,11 @@ use cabloy_model::{
 
 use serde_json::{Value, json};
 
-use super::{RoleMoves, secret_names::SecretNames};
-use crate::{adopted_clients::AdoptedClients, injected_fields::InjectedFields};
+use super::secret_names::SecretNames;
+use crate::{
+    injected_fields::InjectedFields,
+    redis_edit::{AdoptedClients, RoleMoves},
+};
 
 /// Returns the files that pods need for these moves, switchovers and adoptions, and for the former masters in `file`.
 /// Each is `<secret>/<key>`.
@@ -60,7 +63,7 @@ fn files_of_masters(file: &AgentFile) -> Vec<String> {
 }
 
 /// Returns the files that the pod template already mounts, as `<secret>/<key>`.
-pub(super) fn mounted_files(fields: &InjectedFields) -> impl Iterator<Item = String> + '_ {
+pub(crate) fn mounted_files(fields: &InjectedFields) -> impl Iterator<Item = String> + '_ {
     secret_sources(&fields.0, FORMER_SECRETS_VOLUME)
         .filter_map(|secret| Some(secret["items"][0]["path"].as_str()?.to_owned()))
 }

@@ -23,16 +23,17 @@ use self::{
     pod_restarts::Decision,
     pod_template::Target,
 };
-use super::{Blocked, WorkloadNotice};
 
 use cabloy_crds::resource::OnRedisChange;
 use cabloy_model::object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS_CHANGED_AT};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
-use super::{BootConfig, Settings, WorkloadPlan, containers, password_changes, pre_stop};
+use super::{
+    Blocked, BootConfig, Settings, WorkloadNotice, WorkloadPlan, password_changes, pre_stop,
+};
 use crate::{
-    env_from,
+    containers, env_from,
     injected_fields::InjectedFields,
     observed::ObservedState,
     validate::{ValidatedCluster, Workload},

@@ -5,10 +5,10 @@
 
 use jiff::Timestamp;
 
-use super::workload_revisions::is_newest;
 use crate::{
     observed::{ObservedState, PollResult},
     workload::LiveWorkload,
+    workload_revisions::is_newest,
 };
 
 /// Returns the time of the latest password change after a pod of the workload had started.

@@ -14,9 +14,9 @@ use super::{
     BuildError, Prepared, Settings, WorkloadPlan, agent_file::agent_file, secret_names::SecretNames,
 };
 use crate::{
-    adopted_clients::AdoptedClients,
     json::items_of,
     observed::{ObservedRevision, ObservedState},
+    redis_edit::AdoptedClients,
     validate::ValidatedCluster,
 };
 

@@ -10,9 +10,11 @@ use cabloy_model::files::agent_config::{AgentFile, OperatorState};
 use cabloy_model::reports::agent_status::StartupState;
 use cabloy_model::task_id::TaskRevision;
 
-use super::workload_revisions::app_container;
-use crate::observed::{ObservedState, PollResult};
-use crate::validate::ValidatedCluster;
+use crate::{
+    observed::{ObservedState, PollResult},
+    validate::ValidatedCluster,
+    workload_revisions::app_container,
+};
 
 /// A pod that runs another build than a startup task has run on.
 #[derive(Clone, Debug, PartialEq, Eq)]

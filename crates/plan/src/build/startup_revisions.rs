@@ -22,11 +22,11 @@ use cabloy_model::{
 pub(super) use self::inputs::TaskInputs;
 use self::inputs::{Known, commands_of, image_of};
 use super::resource_identity;
-use super::workload_revisions::{is_newest, owner};
 use crate::{
     former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
+    workload_revisions::{is_newest, owner},
 };
 
 /// Maximum number of finished revisions that the file lists for each startup task.

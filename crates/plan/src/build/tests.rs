@@ -18,11 +18,26 @@ use super::*;
 use crate::{
     observed::{ObservedRevision, PollResult},
     pod::AgentPod,
+    scripts::PRELOAD,
     validate::tests::sound,
     workload::LiveWorkload,
 };
 
-pub(super) fn settings() -> Settings {
+/// Runs the steps from the applied Redis settings to the rendered objects.
+pub(crate) fn build(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    settings: &Settings,
+) -> Result<Prepared, BuildError> {
+    super::build(
+        validated,
+        crate::plan_edit(validated, observed),
+        observed,
+        settings,
+    )
+}
+
+pub(crate) fn settings() -> Settings {
     Settings {
         dashboard_url: None,
         agent_image: "repo/agent".into(),
@@ -65,7 +80,7 @@ fn observed() -> ObservedState {
     }
 }
 
-pub(super) fn agent_file(prepared: &Prepared) -> AgentFile {
+pub(crate) fn agent_file(prepared: &Prepared) -> AgentFile {
     let map = prepared
         .config_maps
         .iter()

@@ -62,7 +62,8 @@ impl World {
             self.observed.at,
         );
         self.accepted = validated.requests.accepted.iter().cloned().collect();
-        self.store(&build(&validated, &self.observed, &Settings::default()).unwrap());
+        let edit = crate::plan_edit(&validated, &self.observed);
+        self.store(&build(&validated, edit, &self.observed, &Settings::default()).unwrap());
         self.file()
             .schedules
             .iter()

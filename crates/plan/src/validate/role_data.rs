@@ -23,7 +23,7 @@ pub struct RoleData {
 }
 
 /// Returns the jobs and messages that move when somebody edits the server of a role. Keys belong to clients, and
-/// `build/placement/keys.rs` finds them.
+/// `redis_edit/placement/keys.rs` finds them.
 pub(super) fn resolve(
     spec: &CabloyClusterSpec,
     app_name: &str,

@@ -1,8 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::build::build;
-use crate::build::tests::{agent_file, settings};
+use crate::build::tests::{agent_file, build, settings};
 use crate::ungated::tests::{Change, World, at};
 use crate::validate::tests::sound;
 

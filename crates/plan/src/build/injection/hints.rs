@@ -9,10 +9,11 @@ use serde_json::Value;
 use super::pod_template::Target;
 use crate::{
     boot::has_preload,
-    build::{WorkloadNotice, agent_resources, app_port::follows_manifests, port_detection},
+    build::{WorkloadNotice, agent_resources, app_port::follows_manifests},
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,
+    port_detection,
     validate::Workload,
     workload::LiveWorkload,
 };

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    build::build,
+    build::tests::build,
     observed::{ObservedRevision, PollResult},
     pod::AgentPod,
     validate::{ValidatedCluster, tests::sound},

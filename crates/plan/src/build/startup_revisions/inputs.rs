@@ -16,13 +16,11 @@ use serde_json::json;
 
 use super::{described_revision, is_finished};
 use crate::{
-    build::{
-        boot_config_map::stored_commands, startup_images::migrated,
-        workload_revisions::app_container,
-    },
+    build::{boot_config_map::stored_commands, startup_images::migrated},
     former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
+    workload_revisions::app_container,
 };
 
 /// What each revision runs, by task and by revision of the task.

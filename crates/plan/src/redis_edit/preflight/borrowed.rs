@@ -13,7 +13,7 @@ use cabloy_model::{
 use jiff::Timestamp;
 
 use super::results::TestResults;
-use crate::build::placement::Placements;
+use crate::redis_edit::placement::Placements;
 
 /// State of the test of all servers that new pods would borrow.
 #[derive(Default)]

@@ -5,15 +5,15 @@
 
 use cabloy_model::files::agent_config::{FirstSeen, RevisionPosition};
 
-use super::containers;
 use crate::{
+    containers,
     observed::{ObservedRevision, ObservedState},
     validate::{ValidatedCluster, Workload},
     workload::LiveWorkload,
 };
 
 /// Returns whether the workload has no newer revision.
-pub(super) fn is_newest(observed: &ObservedState, revision: &ObservedRevision) -> bool {
+pub(crate) fn is_newest(observed: &ObservedState, revision: &ObservedRevision) -> bool {
     !observed.revisions.iter().any(|other| {
         (&other.owner, &other.rollout) == (&revision.owner, &revision.rollout)
             && other.number > revision.number
@@ -21,7 +21,7 @@ pub(super) fn is_newest(observed: &ObservedState, revision: &ObservedRevision) -
 }
 
 /// Returns the workload of a revision.
-pub(super) fn owner<'a>(
+pub(crate) fn owner<'a>(
     validated: &'a ValidatedCluster,
     observed: &'a ObservedState,
     revision: &ObservedRevision,
@@ -33,7 +33,7 @@ pub(super) fn owner<'a>(
 }
 
 /// Returns the place of a revision in the history of its workload.
-pub(super) fn position(
+pub(crate) fn position(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
@@ -48,7 +48,7 @@ pub(super) fn position(
 }
 
 /// Returns the age of a revision's code. A restart, or a further workload with a known image, makes that no newer.
-pub(super) fn first_seen(
+pub(crate) fn first_seen(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &ObservedRevision,
@@ -75,7 +75,7 @@ pub(super) fn first_seen(
 }
 
 /// Returns name and image of the app's container in a revision.
-pub(super) fn app_container<'a>(
+pub(crate) fn app_container<'a>(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     revision: &'a ObservedRevision,

@@ -18,17 +18,23 @@ use std::{
     sync::Arc,
 };
 
-use cabloy_model::{reports::agent_status::AgentStatus, role_move::MoveDetails};
+use cabloy_model::{
+    files::agent_config::AgentFile,
+    redis_client::RedisClient,
+    reports::agent_status::AgentStatus,
+    role_move::{MoveDetails, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
+};
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt as _;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::*;
+use super::{move_notice::MoveNotice, *};
 use crate::{
+    boot::server_for_role,
     build::{
-        WorkloadPlan, build,
-        tests::{agent_file, settings},
+        WorkloadPlan,
+        tests::{agent_file, build, settings},
     },
     observed::PollResult,
     pod::AgentPod,
@@ -43,7 +49,7 @@ fn plan(
     switchovers: Switchovers,
 ) -> RoleMoves {
     let placements = Placements::derive(validated, observed);
-    super::plan(validated, observed, &placements, switchovers)
+    role_moves::plan(validated, observed, &placements, switchovers)
 }
 
 /// App with its pods, and the servers where its queue has jobs.

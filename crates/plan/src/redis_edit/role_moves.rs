@@ -8,7 +8,7 @@
 mod former_servers;
 mod generic;
 mod keys;
-mod notices;
+pub(super) mod notices;
 
 use std::mem::discriminant;
 
@@ -26,11 +26,11 @@ pub use self::generic::unfollowed_roles;
 use self::keys::AppKeys;
 pub use self::keys::key_searches;
 pub(crate) use self::keys::{incoming_keys, undecided_keys};
-pub(super) use self::notices::MoveNotice;
 use self::notices::{end_notice, start_notice};
 use super::{
-    Switchovers,
+    move_notice::MoveNotice,
     placement::{Placements, Route, UsedServer, canonical_role, switches_role},
+    switchovers::Switchovers,
 };
 use crate::{
     boot::server_for_role,
@@ -362,6 +362,3 @@ fn is_needed(
         .chain(&switchovers.borrowed)
         .any(|client| client.endpoint.to_string() == place)
 }
-
-#[cfg(test)]
-mod tests;

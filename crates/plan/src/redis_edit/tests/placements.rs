@@ -1,7 +1,7 @@
 //! The table that says where each client has its data.
 
 use super::*;
-use crate::build::placement::{DataAt, Placement};
+use crate::redis_edit::placement::{DataAt, Placement, UsedServer};
 
 impl World {
     fn placement(&self, client: &str) -> Placement {

@@ -3,6 +3,7 @@
 use cabloy_model::redis_edit::EditStep;
 
 use super::*;
+use crate::redis_edit::role_moves::notices;
 
 impl World {
     /// Returns an app on server `a`, just after one of its roles got server `b`.

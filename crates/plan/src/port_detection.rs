@@ -15,13 +15,13 @@ const OTHER_PURPOSES: [&str; 5] = ["metrics", "prom", "debug", "inspect", "grpc"
 const TOOL_PORTS: [u16; 2] = [9229, 9464];
 
 /// Returns `app.port`, or else the ports that the app's framework usually has.
-pub(super) fn usual(app: &App) -> impl Iterator<Item = u16> {
+pub(crate) fn usual(app: &App) -> impl Iterator<Item = u16> {
     let former_default = app.port.is_none().then_some(DEFAULT_APP_PORT);
     former_default.into_iter().chain([app.port()])
 }
 
 /// Returns the TCP ports that a container declares, with their names.
-pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
+pub(crate) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
     items_of(&container["ports"])
         .filter(|port| port["protocol"] != "UDP")
         .filter_map(|port| {
@@ -33,7 +33,7 @@ pub(super) fn declared(container: &Value) -> impl Iterator<Item = (u16, &str)> {
 }
 
 /// Returns the port of the app in this container. Returns `None` if it has several, and nothing shows which one it is.
-pub(super) fn of_container(app: &App, container: &Value) -> Option<u16> {
+pub(crate) fn of_container(app: &App, container: &Value) -> Option<u16> {
     if app.port.is_some() {
         return Some(app.port());
     }
@@ -67,7 +67,7 @@ fn serves_app((port, name): &(u16, &str)) -> bool {
 }
 
 /// Returns the ports that a container declares for the app, if it has some and never names `port`.
-pub(super) fn declared_instead(container: &Value, port: u16) -> Option<Vec<u16>> {
+pub(crate) fn declared_instead(container: &Value, port: u16) -> Option<Vec<u16>> {
     let is_named = declared(container)
         .map(|(declared, _)| declared)
         .chain(probed(container))
@@ -90,7 +90,7 @@ fn probed(container: &Value) -> impl Iterator<Item = u16> {
 }
 
 /// Returns `None` if a probe of the container needs this port to be open.
-pub(super) fn unprobed(container: &Value, port: u16) -> Option<UnprobedPort> {
+pub(crate) fn unprobed(container: &Value, port: u16) -> Option<UnprobedPort> {
     if probed(container).any(|probed| probed == port) {
         return None;
     }

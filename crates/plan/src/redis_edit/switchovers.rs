@@ -8,7 +8,7 @@
 //! * [`obstacles`] finds the edits that cannot be exact. `role_moves` handles those.
 //! * [`stages`] advances one switchover by the [`reports`] of the agents.
 //!
-//! The tests are in `role_moves/tests/switchovers.rs`, because they follow an edit through its rollout.
+//! The tests are in `tests/switchovers.rs`, because they follow an edit through its rollout.
 
 mod notices;
 mod obstacles;
@@ -32,7 +32,7 @@ pub use self::obstacles::Obstacle;
 use self::registers::{Register, registers};
 pub use self::reports::SwitchoverReports;
 pub use self::stages::pods_in_the_way;
-use super::{placement::Placements, role_moves::MoveNotice};
+use super::{move_notice::MoveNotice, placement::Placements};
 use crate::{
     observed::{ObservedState, UsedBoot},
     validate::ValidatedCluster,
@@ -48,7 +48,7 @@ pub struct Switchovers {
     /// Servers that were active until now, by client, and whose switchover was given up. They still have the data.
     pub(super) given_up: BTreeMap<String, RedisClient>,
     /// Servers whose Secrets new pods need beside their own.
-    pub(super) borrowed: Vec<RedisClient>,
+    pub(crate) borrowed: Vec<RedisClient>,
     pub(super) notices: Vec<MoveNotice>,
 }
 

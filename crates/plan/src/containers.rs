@@ -4,14 +4,16 @@ use cabloy_crds::resource::app::App;
 use cabloy_model::{names::AGENT_PORT, object_names::BOOT_VOLUME};
 use serde_json::Value;
 
-use super::port_detection::{self, declared};
-use crate::json::items_of;
-use crate::workload::{LiveWorkload, has_name};
+use crate::{
+    json::items_of,
+    port_detection::{self, declared},
+    workload::{LiveWorkload, has_name},
+};
 
 const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 
 /// Container that gets the configuration.
-pub(super) struct AppContainer<'a> {
+pub(crate) struct AppContainer<'a> {
     pub name: &'a str,
     pub manifest: &'a Value,
     /// Whether the resource or the manifest shows that it runs the app.
@@ -21,7 +23,7 @@ pub(super) struct AppContainer<'a> {
 /// Returns the container of the app, or `None` if the one that the resource names is missing.
 ///
 /// A container that has the configuration keeps it. So neither a new operator nor a new sidecar moves it.
-pub(super) fn of_app<'a>(
+pub(crate) fn of_app<'a>(
     live: &'a LiveWorkload,
     named: Option<&str>,
     app: &App,
@@ -51,7 +53,7 @@ pub(super) fn of_app<'a>(
 }
 
 /// Returns the container that declares the agent's port.
-pub(super) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
+pub(crate) fn with_agent_port(live: &LiveWorkload) -> Option<&str> {
     live.containers()
         .iter()
         .find(|container| declares(container, AGENT_PORT))?["name"]

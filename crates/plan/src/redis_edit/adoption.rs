@@ -4,7 +4,7 @@
 //! settings are outdated. So a client is compared from its takeover until all pods have followed the resource, and never
 //! again. Until then its data does not move, because it may not be where the resource says.
 //!
-//! The tests are in `role_moves/tests/adoption.rs`, because they follow an app through its edits.
+//! The tests are in `tests/adoption.rs`, because they follow an app through its edits.
 
 mod advice;
 
@@ -24,8 +24,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::ResourceExt as _;
 
 pub use self::advice::adoption_advice;
+use super::adopted_clients::AdoptedClients;
 use crate::{
-    adopted_clients::AdoptedClients,
     boot::{Boot, has_preload},
     observed::ObservedState,
     validate::{ResolvedRole, ValidatedCluster, Workload},

@@ -15,7 +15,7 @@ use cabloy_model::{
 };
 
 use super::{Planner, Register, SwitchoverReports, registers};
-use crate::{boot::server_for_role, build::placement::switches_role};
+use crate::{boot::server_for_role, redis_edit::placement::switches_role};
 
 /// Reason why an edit gets no switchover.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -13,7 +13,8 @@ use cabloy_model::{
 use serde_json::{Value, json};
 
 use crate::{
-    boot::Boot, build::SwitchoverReports, injected_fields::InjectedFields, observed::ObservedState,
+    boot::Boot, injected_fields::InjectedFields, observed::ObservedState,
+    redis_edit::switchovers::SwitchoverReports,
 };
 
 /// Servers of the roles. Their files have the paths that name their Secrets.

@@ -22,9 +22,8 @@ use cabloy_model::{
 pub(crate) use self::keys::ClientKeys;
 use self::used_servers::PodServers;
 pub(crate) use self::used_servers::UsedServer;
-use super::adoption::adopted_clients;
+use super::{adopted_clients::AdoptedClients, adoption::adopted_clients};
 use crate::{
-    adopted_clients::AdoptedClients,
     boot::Boot,
     named_clients::framework_clients,
     observed::ObservedState,

@@ -4,7 +4,7 @@
 //! only password of its database. Such a workload keeps the preload, with a boot `ConfigMap` that belongs to it alone.
 //! The resource is gone by then, so everything comes from the stored files.
 //!
-//! The tests are in `build/role_moves/tests/removal.rs`, because they remove an app during its edits.
+//! The tests are in `tests/removal.rs`, because they remove an app during its edits.
 
 mod servers;
 
@@ -26,10 +26,10 @@ use serde_json::{Value, json};
 use self::servers::Servers;
 use crate::{
     boot::{Boot, has_preload},
-    build::RUNNER,
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,
+    scripts::RUNNER,
     validate::ClusterRef,
     workload::{LiveWorkload, WorkloadRef, has_name},
 };

@@ -2,16 +2,7 @@
 
 use cabloy_model::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 
-/// Start or end of a move, for an Event.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MoveNotice {
-    /// Reason of the Event.
-    pub reason: &'static str,
-    /// Description for people.
-    pub note: String,
-    /// Whether data was left behind.
-    pub is_warning: bool,
-}
+use crate::redis_edit::move_notice::MoveNotice;
 
 /// Returns the notice about a new move. A move of messages needs none, because the rollout has its own Events.
 pub(super) fn start_notice(role_move: &RoleMove) -> Option<MoveNotice> {
@@ -43,7 +34,7 @@ pub(super) fn start_notice(role_move: &RoleMove) -> Option<MoveNotice> {
     })
 }
 
-pub(super) fn end_notice(
+pub(in crate::redis_edit) fn end_notice(
     role_move: &RoleMove,
     progress: Option<&RoleMoveProgress>,
     is_needed: bool,

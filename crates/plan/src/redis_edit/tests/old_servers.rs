@@ -6,8 +6,7 @@ use cabloy_model::reports::agent_problem::Problem;
 use cabloy_model::reports::agent_status::ConnectionTest;
 use cabloy_model::switchover::{Commit, Outage, OutageCause, Stage};
 
-use super::switchovers::outage;
-use super::*;
+use super::{switchovers::outage, *};
 use crate::Obstacle;
 
 impl World {

@@ -12,8 +12,8 @@ use cabloy_model::{
 };
 
 use crate::{
-    build::placement::{ClientKeys, Placements, Route, UsedServer},
     observed::ObservedState,
+    redis_edit::placement::{ClientKeys, Placements, Route, UsedServer},
     validate::{RoleData, ValidatedCluster},
 };
 

@@ -10,7 +10,9 @@ use cabloy_model::{
 };
 
 use super::{is_database_copy, progress};
-use crate::{build::placement::Placements, observed::ObservedState, validate::ValidatedCluster};
+use crate::{
+    observed::ObservedState, redis_edit::placement::Placements, validate::ValidatedCluster,
+};
 
 /// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
 /// left anything there.

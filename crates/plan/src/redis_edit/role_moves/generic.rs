@@ -9,11 +9,12 @@ use cabloy_model::{
 };
 
 use crate::{
-    build::{
-        containers, placement::Placements, role_config_map::leads_to, workload_revisions::is_newest,
-    },
+    containers,
+    flat_keys::leads_to,
     observed::ObservedState,
+    redis_edit::placement::Placements,
     validate::{ValidatedCluster, Workload},
+    workload_revisions::is_newest,
 };
 
 /// Returns for each workload whether its manifest leads it from one server to the other, through one of these roles.

@@ -4,8 +4,10 @@ use cabloy_model::names::BOOT_FILE;
 use cabloy_model::redis_edit::EditStep;
 use cabloy_model::switchover::{Delay, Outage, OutageCause, Stage};
 
-use super::switchovers::{committed, masters, outage};
-use super::*;
+use super::{
+    switchovers::{committed, masters, outage},
+    *,
+};
 use crate::Obstacle;
 
 impl World {
