@@ -9,10 +9,10 @@ use cabloy_crds::resource::redis::Role;
 use cabloy_model::{
     enums::Framework,
     files::{
-        agent_config::BootFile,
+        agent_config::{BootFile, commands::CommandsFile},
         format::{self, Format},
     },
-    names::{APP_CONFIG_DIR, BOOT_FILE, DEFAULT_CONNECTION, REDLOCK_ROLE},
+    names::{APP_CONFIG_DIR, BOOT_FILE, COMMANDS_FILE, DEFAULT_CONNECTION, REDLOCK_ROLE},
     object_names::CLUSTER_LABEL,
     redis_client::{RedisClient, RoleFile},
     redis_edit::{RoleConnection, named_paths},
@@ -118,6 +118,11 @@ impl Boot {
             .find(|listed| listed.eq_ignore_ascii_case(role))?;
         self.role_files.get(listed)
     }
+}
+
+/// Returns the commands in a stored boot `ConfigMap`.
+pub(crate) fn stored_commands(boot: &ConfigMap) -> Option<CommandsFile> {
+    serde_json::from_str(boot.data.as_ref()?.get(COMMANDS_FILE)?).ok()
 }
 
 fn read_file<T: DeserializeOwned>(map: &ConfigMap, name: &str) -> Option<T> {

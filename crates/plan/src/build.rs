@@ -1,27 +1,14 @@
 //! Renders all objects to write: the `ConfigMaps` of the roles and of the agents, and for each workload its injected
 //! fields and its boot `ConfigMap`. It writes nothing itself: the operator applies the result.
+//!
+//! [`files`] renders the `ConfigMaps`, [`injection`] the fields of a workload, and [`startups`] decides when a startup
+//! task runs again.
 
-mod agent_file;
-mod agent_resources;
-mod app_port;
-mod boot_config_map;
-mod fixed_prefixes;
-pub(crate) mod former_secrets;
-mod incidents;
+pub(crate) mod files;
 mod injection;
-mod master_sets;
 mod notices;
-mod password_changes;
-mod pre_stop;
-mod probes;
-mod request_times;
-mod resource_identity;
-mod role_config_map;
-mod secret_names;
 mod startup_forecast;
-mod startup_images;
-mod startup_revisions;
-mod workload_problems;
+mod startups;
 
 use std::{
     borrow::Cow,
@@ -40,20 +27,24 @@ use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde_json::Value;
 
-pub use agent_resources::is_quota_used_up;
-pub use app_port::{UndeclaredPort, undeclared_ports};
-pub use boot_config_map::BootConfig;
-pub use injection::agent_update_advice;
+pub use files::{
+    app_port::{UndeclaredPort, undeclared_ports},
+    boot_config_map::BootConfig,
+    role_config_map::check_named_keys,
+};
+pub use injection::{agent_update_advice, is_quota_used_up};
 pub use notices::{Blocked, WorkloadNotice, refusal_hint};
-pub use role_config_map::check_named_keys;
 pub use startup_forecast::{DueStartup, due_startups};
-pub use startup_images::{ChangedImage, changed_images};
+pub use startups::images::{ChangedImage, changed_images};
 
 use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY, agent_config_map, signing_secret,
 };
 
-use self::secret_names::SecretNames;
+use self::files::{
+    agent_file, boot_config_map, fixed_prefixes, former_secrets, role_config_map,
+    secret_names::SecretNames,
+};
 use crate::{
     boot::Boot,
     error::ValidationError,

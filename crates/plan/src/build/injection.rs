@@ -3,6 +3,7 @@
 //! The injected fields are rendered from the resource and the workload. The boot `ConfigMap` that the pod template
 //! names stores them. [`pod_restarts`] decides whether a workload keeps the stored fields, or gets new ones.
 
+mod agent_resources;
 mod agent_sidecar;
 mod agent_update;
 mod commands;
@@ -10,11 +11,15 @@ mod conflicts;
 mod hints;
 mod open_migration;
 mod other_containers;
+mod password_changes;
 mod pod_restarts;
 mod pod_template;
+mod pre_stop;
+mod probes;
 
 use std::collections::BTreeSet;
 
+pub use self::agent_resources::is_quota_used_up;
 pub use self::agent_update::agent_update_advice;
 pub use self::open_migration::OpenMigration;
 use self::{
@@ -29,9 +34,7 @@ use cabloy_model::object_names::{CLAIMED_BY, CLUSTER_LABEL, ON_DELETION, SECRETS
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
-use super::{
-    Blocked, BootConfig, Settings, WorkloadNotice, WorkloadPlan, password_changes, pre_stop,
-};
+use super::{Blocked, BootConfig, Settings, WorkloadNotice, WorkloadPlan};
 use crate::{
     containers, env_from,
     injected_fields::InjectedFields,

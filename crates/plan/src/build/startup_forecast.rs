@@ -11,7 +11,8 @@ use kube_core::ResourceExt as _;
 use serde_json::Value;
 
 use super::{
-    BuildError, Prepared, Settings, WorkloadPlan, agent_file::agent_file, secret_names::SecretNames,
+    BuildError, Prepared, Settings, WorkloadPlan,
+    files::{agent_file::agent_file, secret_names::SecretNames},
 };
 use crate::{
     json::items_of,

@@ -16,11 +16,12 @@ use cabloy_model::{
 };
 use serde_json::{Value, json};
 
-use super::pod_template::{Target, mount};
-use crate::{
-    build::{agent_resources, probes},
-    validate::AgentSettings,
+use super::{
+    agent_resources,
+    pod_template::{Target, mount},
+    probes,
 };
+use crate::validate::AgentSettings;
 
 /// Mount path of the service account's credentials.
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";

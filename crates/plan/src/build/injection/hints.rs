@@ -6,10 +6,10 @@
 use cabloy_model::enums::{Gate, StartupRun};
 use serde_json::Value;
 
-use super::pod_template::Target;
+use super::{agent_resources, pod_template::Target};
 use crate::{
     boot::has_preload,
-    build::{WorkloadNotice, agent_resources, app_port::follows_manifests},
+    build::{WorkloadNotice, files::app_port::follows_manifests},
     injected_fields::InjectedFields,
     json::items_of,
     observed::ObservedState,

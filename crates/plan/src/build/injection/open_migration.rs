@@ -13,8 +13,8 @@ use cabloy_model::reports::agent_status::{AgentStatus, BootState, StartupState};
 use cabloy_model::task_id::TaskId;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::build::boot_config_map::stored_commands;
 use crate::{
+    boot::stored_commands,
     observed::{ObservedRevision, ObservedState, PollResult},
     pod::AgentPod,
     validate::{ValidatedCluster, has_revision_tasks},

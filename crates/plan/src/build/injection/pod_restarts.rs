@@ -17,7 +17,7 @@ use super::{
     pod_template::Target,
 };
 use crate::{
-    build::{BootConfig, former_secrets},
+    build::{BootConfig, files::former_secrets},
     former,
     injected_fields::InjectedFields,
     observed::ObservedState,

@@ -1,13 +1,16 @@
 //! Renders the fields that are injected into the pod template of one workload: variables such as `NODE_OPTIONS`,
 //! volumes and mounts. [`super::agent_sidecar`] renders the agent's container.
 
-use super::commands::Commands;
-use super::other_containers::WaitingContainer;
-use crate::boot::has_preload;
-use crate::build::boot_config_map::can_borrow;
-use crate::build::{BootConfig, Settings, former_secrets};
-use crate::injected_fields::ENV_FROM_FLAGS;
-use crate::validate::{Secret, ValidatedCluster, Workload};
+use super::{commands::Commands, other_containers::WaitingContainer};
+use crate::{
+    boot::has_preload,
+    build::{
+        BootConfig, Settings,
+        files::{boot_config_map::can_borrow, former_secrets},
+    },
+    injected_fields::ENV_FROM_FLAGS,
+    validate::{Secret, ValidatedCluster, Workload},
+};
 use cabloy_crds::resource::{app::Drain, redis::Role};
 use cabloy_model::{
     names::{

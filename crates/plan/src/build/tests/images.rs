@@ -4,6 +4,7 @@ use cabloy_model::task_id::TaskRevision;
 use jiff::Timestamp;
 
 use super::*;
+use crate::build::startups;
 
 /// An app whose pods are named after their builds: `a1` and `a2` have build `a`.
 struct App {
@@ -65,7 +66,7 @@ impl App {
         };
         let mut observed = pod_with(status, self.observed.clone());
         observed.pods.clone_from(&self.observed.pods);
-        startup_images::record(&mut file, &sound(&self.spec), &observed);
+        startups::images::record(&mut file, &sound(&self.spec), &observed);
         self.observed.agent_file = Some(file);
         self.warnings()
     }

@@ -3,7 +3,7 @@
 use cabloy_model::files::agent_config::commands::CommandsFile;
 
 use super::*;
-use crate::build::boot_config_map::stored_commands;
+use crate::boot::stored_commands;
 
 fn generic(more: &Value) -> ValidatedCluster {
     let mut spec = more.clone();

@@ -14,9 +14,9 @@ use cabloy_model::{
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::{BuildError, config_map};
 use crate::{
     boot::Boot,
+    build::{BuildError, config_map},
     error::ValidationError,
     flat_keys::{FLAT_KEYS, flat_keys},
     observed::ObservedState,
@@ -26,7 +26,7 @@ use crate::{
 
 /// `ConfigMaps` of all roles.
 #[derive(Default)]
-pub(super) struct RoleConfigMaps {
+pub(crate) struct RoleConfigMaps {
     pub maps: Vec<ConfigMap>,
     /// `client.json` of each role that agents read.
     pub agent_files: Vec<(String, String)>,
@@ -38,7 +38,7 @@ pub(super) struct RoleConfigMaps {
 }
 
 /// Renders them. `boots` are the boot `ConfigMaps` that the workloads have after this step.
-pub(super) fn render(
+pub(crate) fn render(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     boots: &[Cow<'_, Boot>],

@@ -8,7 +8,7 @@ use cabloy_model::files::agent_config::Resource;
 use crate::{observed::ObservedState, validate::ClusterRef};
 
 /// Returns the identity for the next file.
-pub(super) fn of(identity: &ClusterRef, observed: &ObservedState) -> Resource {
+pub(crate) fn of(identity: &ClusterRef, observed: &ObservedState) -> Resource {
     let stored = observed.agent_file.as_ref().map(|file| &file.resource);
     match stored {
         Some(Some(known)) if known.uid == identity.uid => known.clone(),
@@ -21,7 +21,7 @@ pub(super) fn of(identity: &ClusterRef, observed: &ObservedState) -> Resource {
 }
 
 /// Returns the state without what the file says about the startup tasks of another resource.
-pub(super) fn without_foreign_tasks<'a>(
+pub(crate) fn without_foreign_tasks<'a>(
     identity: &ClusterRef,
     observed: &'a ObservedState,
 ) -> Cow<'a, ObservedState> {

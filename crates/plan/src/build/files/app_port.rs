@@ -20,7 +20,7 @@ use crate::{
 ///
 /// They do not if agents call port 7002 of an existing revision, and no manifest has chosen that. Such an app may
 /// listen there, whatever its manifest says.
-pub(super) fn follows_manifests(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
+pub(crate) fn follows_manifests(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
     let keeps_port = observed.agent_file.as_ref().is_some_and(|file| {
         let mut revisions = file.revisions.values().peekable();
         file.app.port == DEFAULT_APP_PORT
@@ -33,7 +33,7 @@ pub(super) fn follows_manifests(validated: &ValidatedCluster, observed: &Observe
 /// Returns the port of a workload's current revision, if its manifest decides that.
 ///
 /// If the manifest is unclear, the port stays that of the last revision.
-pub(super) fn port(
+pub(crate) fn port(
     validated: &ValidatedCluster,
     workload: &Workload,
     live: &LiveWorkload,

@@ -17,6 +17,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use super::fixed_prefixes::FixedPrefixes;
 use crate::{
     boot::{Boot, has_preload},
+    build::config_map,
     redis_edit::AdoptedClients,
     scripts::{PRELOAD, RUNNER},
     validate::{ClusterRef, ResolvedRole, ValidatedCluster},
@@ -33,7 +34,7 @@ pub struct BootConfig {
 
 impl BootConfig {
     /// Returns the same files with the runner, and the commands of one workload.
-    pub(super) fn with_commands(&self, commands: &CommandsFile) -> Self {
+    pub(crate) fn with_commands(&self, commands: &CommandsFile) -> Self {
         let mut files = self.files.clone();
         files.insert(
             COMMANDS_FILE.to_owned(),
@@ -48,7 +49,7 @@ impl BootConfig {
     }
 
     /// Returns the name of the `ConfigMap` that contains the files and `contents`.
-    pub(super) fn name(&self, cluster: &ClusterRef, contents: &[&str]) -> String {
+    pub(crate) fn name(&self, cluster: &ClusterRef, contents: &[&str]) -> String {
         let parts = [self.hash.as_str()]
             .into_iter()
             .chain(contents.iter().copied());
@@ -56,7 +57,7 @@ impl BootConfig {
         format!("{}{hash}", boot_prefix(&cluster.name))
     }
 
-    pub(super) fn config_map(
+    pub(crate) fn config_map(
         &self,
         cluster: &ClusterRef,
         name: String,
@@ -65,7 +66,7 @@ impl BootConfig {
     ) -> ConfigMap {
         let mut data = self.files.clone();
         data.insert(INJECTED_FIELDS.to_owned(), injected_fields);
-        let mut map = super::config_map(cluster, name, data);
+        let mut map = config_map(cluster, name, data);
         map.metadata.annotations = Some(annotations.into_iter().collect());
         map.immutable = Some(true);
         map
@@ -73,7 +74,7 @@ impl BootConfig {
 }
 
 /// Renders the files that the app's processes read.
-pub(super) fn boot(
+pub(crate) fn boot(
     validated: &ValidatedCluster,
     adopted: &AdoptedClients,
     fixed: Option<&FixedPrefixes>,
@@ -115,12 +116,7 @@ fn hash_of(files: &BTreeMap<String, String>) -> String {
     hex(&parts.collect::<Vec<_>>(), 64)
 }
 
-/// Returns the commands in a stored boot `ConfigMap`.
-pub(super) fn stored_commands(boot: &ConfigMap) -> Option<CommandsFile> {
-    serde_json::from_str(boot.data.as_ref()?.get(COMMANDS_FILE)?).ok()
-}
-
 /// Returns whether the app's processes can use another server than their own: that takes the preload and the agents.
-pub(super) fn can_borrow(validated: &ValidatedCluster) -> bool {
+pub(crate) fn can_borrow(validated: &ValidatedCluster) -> bool {
     has_preload(validated.app.framework) && validated.agent.is_some()
 }

@@ -13,14 +13,14 @@ use crate::{boot::Boot, former, observed::ObservedState, validate::ValidatedClus
 
 /// Roles whose prefix does not follow the app's configuration.
 #[derive(Debug, Default)]
-pub(super) struct FixedPrefixes {
+pub(crate) struct FixedPrefixes {
     pub roles: BTreeSet<String>,
     /// Boot `ConfigMap` that shows them. It must stay, also while no workload names it.
     pub source: Option<String>,
 }
 
 /// Returns `None` if the framework has only one rule for prefixes.
-pub(super) fn inherit(
+pub(crate) fn inherit(
     validated: &ValidatedCluster,
     observed: &ObservedState,
 ) -> Option<FixedPrefixes> {

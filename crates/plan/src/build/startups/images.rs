@@ -36,7 +36,7 @@ struct Build<'a> {
 }
 
 /// Records in `file` on which build each revision of each task has succeeded. A rerun is a revision of its own.
-pub(super) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observed: &ObservedState) {
+pub(crate) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observed: &ObservedState) {
     let before = observed.agent_file.as_ref();
     let mut images = before.map_or_default(|before| kept_images(&before.operator_state, file));
     let mut replaced =
@@ -154,7 +154,7 @@ fn has_finished(state: &OperatorState, task: &str, revision: &str) -> bool {
 }
 
 /// Returns the builds on which `revision` of a task, or any rerun of it, has succeeded.
-pub(super) fn migrated<'a>(
+pub(crate) fn migrated<'a>(
     recorded: &'a BTreeMap<String, String>,
     revision: &str,
 ) -> BTreeSet<&'a str> {

@@ -8,7 +8,7 @@ use cabloy_model::files::agent_config::{AgentFile, Schedule};
 use crate::observed::ObservedState;
 
 /// Sets [`Schedule::requested_at`] in `file`, whose requests are settled.
-pub(super) fn record(file: &mut AgentFile, observed: &ObservedState) {
+pub(crate) fn record(file: &mut AgentFile, observed: &ObservedState) {
     let stored: BTreeMap<_, _> = observed
         .agent_file
         .iter()

@@ -22,7 +22,7 @@ const PROGRESS_TIME: SignedDuration = SignedDuration::from_mins(5);
 
 /// Returns at most one problem for each workload. Its kind is always the same, so that a crash loop, whose symptoms
 /// alternate, is one lasting problem.
-pub(super) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
+pub(crate) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for reference in &observed.claimed {
         if let Some(live) = observed.live(reference)

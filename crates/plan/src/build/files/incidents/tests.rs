@@ -1,9 +1,11 @@
 use serde_json::json;
 
 use super::*;
-use crate::build::tests::{agent_file, build, settings};
-use crate::ungated::tests::{Change, World, at};
-use crate::validate::tests::sound;
+use crate::{
+    build::tests::{agent_file, build, settings},
+    ungated::tests::{Change, World, at},
+    validate::tests::sound,
+};
 
 /// Writes the agents' file, and returns the number of its incidents.
 fn reconcile(world: &mut World) -> usize {

@@ -21,13 +21,13 @@ use crate::{
 type NamedPaths = BTreeMap<String, String>;
 
 /// Secrets of the resource, and of the pods that exist or will be created.
-pub(super) struct SecretNames<'a> {
+pub(crate) struct SecretNames<'a> {
     wanted: NamedPaths,
     pods: Vec<UsedBoot<'a>>,
 }
 
 impl<'a> SecretNames<'a> {
-    pub(super) fn of(validated: &ValidatedCluster, observed: &'a ObservedState) -> Self {
+    pub(crate) fn of(validated: &ValidatedCluster, observed: &'a ObservedState) -> Self {
         let mut pods = observed.used_settings();
         // The login of a pod that has been ready is known to work, so those come first.
         pods.sort_by_key(|pod| !pod.was_ready);

@@ -23,7 +23,7 @@ use crate::{
 
 /// Returns the files that pods need for these moves, switchovers and adoptions, and for the former masters in `file`.
 /// Each is `<secret>/<key>`.
-pub(super) fn needed_files(
+pub(crate) fn needed_files(
     moves: &RoleMoves,
     adopted: &AdoptedClients,
     file: Option<&AgentFile>,
@@ -69,7 +69,7 @@ pub(crate) fn mounted_files(fields: &InjectedFields) -> impl Iterator<Item = Str
 }
 
 /// Returns the volume with these files. They are optional, because users delete old Secrets.
-pub(super) fn volume(files: &BTreeSet<String>) -> Value {
+pub(crate) fn volume(files: &BTreeSet<String>) -> Value {
     let sources: Vec<_> = files
         .iter()
         .filter_map(|path| {

@@ -19,7 +19,7 @@ use cabloy_model::{
     task_id::TaskRevision,
 };
 
-pub(super) use self::inputs::TaskInputs;
+pub(in crate::build) use self::inputs::TaskInputs;
 use self::inputs::{Known, commands_of, image_of};
 use super::resource_identity;
 use crate::{
@@ -35,7 +35,7 @@ const MAX_FINISHED_REVISIONS: usize = 32;
 /// Returns the revision of each task in one revision of a workload, and whether they may change with its build.
 ///
 /// `kept` is the entry of an outdated revision in the previous file.
-pub(super) fn task_revisions(
+pub(crate) fn task_revisions(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     inputs: &TaskInputs,
@@ -69,7 +69,7 @@ pub(super) fn task_revisions(
 }
 
 /// Returns the startup tasks, each migration with its key. A request for a rerun changes that later.
-pub(super) fn with_block_keys(
+pub(crate) fn with_block_keys(
     validated: &ValidatedCluster,
     observed: &ObservedState,
 ) -> Vec<Startup> {
@@ -229,7 +229,7 @@ fn ran_under_revision_hash(observed: &ObservedState, task: &str, hash: &str) -> 
 }
 
 /// Returns the finished startup tasks: those in the previous file, and those that agents report.
-pub(super) fn finished_startups(
+pub(crate) fn finished_startups(
     validated: &ValidatedCluster,
     before: &OperatorState,
     observed: &ObservedState,
@@ -276,7 +276,7 @@ pub(super) fn finished_startups(
 
 /// Returns for each task with `OncePerPod` the workloads in which it has succeeded. A pod of another workload that
 /// lacks the route does not wait for the task.
-pub(super) fn succeeded_pod_startups(
+pub(crate) fn succeeded_pod_startups(
     validated: &ValidatedCluster,
     before: &OperatorState,
     observed: &ObservedState,

@@ -7,8 +7,7 @@
 use cabloy_crds::resource::app::Drain;
 use serde_json::Value;
 
-use super::WorkloadNotice;
-use crate::workload::LiveWorkload;
+use crate::{build::WorkloadNotice, workload::LiveWorkload};
 
 /// Returns the pause in seconds, or `None` if it is 0 or the container has its own `preStop` hook.
 pub(super) fn seconds(

@@ -20,15 +20,21 @@ use super::{
     app_port::{common_port, follows_manifests, is_port_of_other_container, port},
     incidents,
     master_sets::{epoch_clock, with_master_sets, without_abandoned},
-    request_times, resource_identity,
+    request_times,
     secret_names::SecretNames,
-    startup_images,
-    startup_revisions::{
-        TaskInputs, finished_startups, succeeded_pod_startups, task_revisions, with_block_keys,
-    },
     workload_problems::workload_problems,
 };
 use crate::{
+    build::{
+        Settings,
+        startups::{
+            images, resource_identity,
+            revisions::{
+                TaskInputs, finished_startups, succeeded_pod_startups, task_revisions,
+                with_block_keys,
+            },
+        },
+    },
     observed::{ObservedState, PollResult},
     redis_edit::{AdoptedClients, RoleMoves},
     request_receipts::settle_requests,
@@ -42,14 +48,14 @@ use crate::{
 const TOKEN_STEP: u64 = 100;
 
 /// Builds the file from the resource and from what the agents have reported.
-pub(super) fn agent_file(
+pub(crate) fn agent_file(
     validated: &ValidatedCluster,
     agent: &AgentSettings,
     observed: &ObservedState,
     moves: &RoleMoves,
     adopted: &AdoptedClients,
     names: &SecretNames<'_>,
-    settings: &super::Settings,
+    settings: &Settings,
 ) -> serde_json::Result<AgentFile> {
     let observed = &*resource_identity::without_foreign_tasks(&validated.identity, observed);
     let before = observed.agent_file.as_ref();
@@ -142,7 +148,7 @@ pub(super) fn agent_file(
     );
     request_times::record(&mut file, observed);
     // A rerun has just changed the revision of its task.
-    startup_images::record(&mut file, validated, observed);
+    images::record(&mut file, validated, observed);
     task_inputs.record(&mut file, validated, observed);
     incidents::record(&mut file, validated, observed)?;
 
@@ -156,10 +162,7 @@ pub(super) fn agent_file(
 }
 
 /// Returns the settings of messages, with the app's page on the dashboard.
-fn notifications(
-    validated: &ValidatedCluster,
-    settings: &super::Settings,
-) -> Option<Notifications> {
+fn notifications(validated: &ValidatedCluster, settings: &Settings) -> Option<Notifications> {
     let app = &validated.identity;
     let url = settings.dashboard_url.as_ref();
     Some(Notifications {
@@ -232,7 +235,7 @@ fn shared_moves(moves: &RoleMoves, names: &SecretNames<'_>) -> Vec<RoleMove> {
 
 /// Gives the file a higher version if its `agent.json` differs from the current one. Changes of `leader.json` do not
 /// count, because they reach the other pods only after a minute.
-pub(super) fn set_version(file: &mut AgentFile, observed: &ObservedState) {
+pub(crate) fn set_version(file: &mut AgentFile, observed: &ObservedState) {
     let for_all_agents = |file: &AgentFile| file.clone().split().0;
     let before = observed.agent_file.as_ref();
     let is_unchanged = before.map(for_all_agents) == Some(for_all_agents(file));

@@ -16,11 +16,13 @@ use cabloy_model::reports::agent_problem::Problem;
 use cabloy_model::task_id::is_native;
 use jiff::{SignedDuration, Timestamp};
 
-use super::startup_revisions::{TaskInputs, task_revisions};
-use crate::error::some_of;
-use crate::observed::{ObservedRevision, ObservedState, UngatedRevision};
-use crate::ungated::gating_tasks;
-use crate::validate::ValidatedCluster;
+use crate::{
+    build::startups::revisions::{TaskInputs, task_revisions},
+    error::some_of,
+    observed::{ObservedRevision, ObservedState, UngatedRevision},
+    ungated::gating_tasks,
+    validate::ValidatedCluster,
+};
 
 const RETENTION: SignedDuration = SignedDuration::from_hours(1);
 
@@ -32,7 +34,7 @@ const MAX_INCIDENTS: usize = 10;
 const MAX_REMEDIES: usize = 3;
 
 /// Updates the incidents in `file`, and passes them on to the leader if it has receivers.
-pub(super) fn record(
+pub(crate) fn record(
     file: &mut AgentFile,
     validated: &ValidatedCluster,
     observed: &ObservedState,

@@ -16,7 +16,8 @@ use serde_json::json;
 
 use super::{described_revision, is_finished};
 use crate::{
-    build::{boot_config_map::stored_commands, startup_images::migrated},
+    boot::stored_commands,
+    build::startups::images::migrated,
     former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,

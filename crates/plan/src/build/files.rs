@@ -1,0 +1,13 @@
+//! Renders the files that pods mount: those of the agents, of the roles, and of the boot `ConfigMap`.
+
+pub(super) mod agent_file;
+pub(super) mod app_port;
+pub(super) mod boot_config_map;
+pub(super) mod fixed_prefixes;
+pub(crate) mod former_secrets;
+mod incidents;
+mod master_sets;
+mod request_times;
+pub(super) mod role_config_map;
+pub(super) mod secret_names;
+mod workload_problems;
