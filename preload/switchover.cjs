@@ -103,8 +103,8 @@ class Switchover {
 }
 
 /**
- * Returns the switchovers of this process by the rule of crates/plan/src/build/switchovers/registers.rs. Throws if the process
- * must not use Redis yet.
+ * Returns the switchovers of this process by the rule of crates/plan/src/redis_edit/switchovers/registers.rs. Throws if
+ * the process must not use Redis yet.
  * @param {Boot} boot
  * @param {LeaderFile} file
  * @returns {Switchover[]}
