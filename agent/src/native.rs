@@ -7,6 +7,7 @@
 //! * With each [`heartbeat`], `pod_reports` tells the leader the state of the app in a pod, and `releases` tells all
 //!   pods who declares what.
 //! * `suspensions_and_tenants` tells the app's processes which ticks to skip, and which tenants to start.
+//! * `takeovers` names the tenants that lose their runs if a schedule of the resource replaces a native one.
 //! * `queues` counts, retries and removes the jobs of all queues.
 //!
 //! All of them reach Redis through `role_client`.
@@ -21,6 +22,7 @@ mod schedule_error;
 pub mod schedules;
 mod stored_json;
 pub(crate) mod suspensions_and_tenants;
+mod takeovers;
 pub mod watch;
 
 use std::sync::Arc;

@@ -46,6 +46,9 @@ pub(crate) struct PodReport {
     pod: String,
     /// Suspensions that the pod has acknowledged.
     suspended: BTreeSet<String>,
+    /// Whether the app is healthy, although none of its processes has ever reported.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    never_reported: bool,
     failures: Vec<StartupFailure>,
     /// Whether a process has just added schedules that Redis had lost.
     restored: bool,
@@ -83,6 +86,7 @@ impl PodReport {
             } else {
                 BTreeSet::new()
             },
+            never_reported: lacks_preload && !processes.have_connected(),
             failures: processes
                 .failures()
                 .into_iter()
@@ -159,6 +163,7 @@ impl PodReport {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.suspended.is_empty()
+            && !self.never_reported
             && self.failures.is_empty()
             && !self.restored
             && self.waiting_schedules.is_empty()
@@ -203,6 +208,12 @@ impl PodReports {
             let () = connection.hdel(keys.agent_key("notes"), uid).await?;
         }
         Ok(Self(reports))
+    }
+
+    /// Returns the name of the first pod whose app runs without the preload.
+    pub(super) fn pod_without_preload(&self) -> Option<&str> {
+        let report = self.0.iter().find(|report| report.never_reported)?;
+        Some(&report.pod)
     }
 
     /// Returns whether each pod has stopped a schedule.

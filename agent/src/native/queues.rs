@@ -19,7 +19,6 @@ mod job_retention;
 pub(crate) mod jobs;
 mod serial_locks;
 mod store;
-mod takeovers;
 mod tenants;
 mod watch;
 

@@ -75,8 +75,6 @@ pub(super) struct PollContext<'a> {
     pub has_several_workloads: bool,
     /// Report of one process of the app in the leader's pod.
     pub process: Option<ProcessReport>,
-    /// Whether that app is healthy, although none of its processes has ever reported.
-    pub lacks_preload: bool,
     pub history: &'a HistoryLog,
     /// Fencing token of the term.
     pub token: u64,
@@ -243,7 +241,7 @@ impl ResultWatch {
             if let Some(native) = &schedule.takes_over {
                 let name = native_name(native);
                 if observations.remove(&name).is_some() {
-                    problems.extend(coverage::unskipped_ticks(context, native));
+                    problems.extend(coverage::unskipped_ticks(&pod_reports, native));
                 }
                 self.saved.records.remove(&name);
             }
@@ -259,7 +257,12 @@ impl ResultWatch {
             problems.push(pod_reports.restored(loss_cause(connection, context).await?));
         }
         problems.extend(waiting_runs);
-        problems.extend(coverage::problems(context, &schedules, observations.len()));
+        problems.extend(coverage::problems(
+            context,
+            &pod_reports,
+            &schedules,
+            observations.len(),
+        ));
         Ok(Results {
             schedules,
             problems,

@@ -18,7 +18,7 @@ use cabloy_engine::startup::RuntimeEnvironment;
 use cabloy_model::files::agent_config::{AgentFile, Guard as GuardConfig};
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::reports::agent_problem::Problem;
-use cabloy_model::reports::agent_status::{AppStatus, GuardStatus, ScheduleStatus};
+use cabloy_model::reports::agent_status::{GuardStatus, ScheduleStatus};
 use jiff::{SignedDuration, Timestamp};
 use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;
@@ -29,6 +29,7 @@ use super::results::{self, PollContext};
 use super::role_client::RoleClient;
 use super::schedule_error::{QueueError, ScheduleError};
 use super::schedules::store::Keys;
+use super::takeovers;
 use crate::app::processes::Processes;
 use crate::circuit_breaker::OptionalTask;
 use crate::pod::Pod;
@@ -91,7 +92,6 @@ pub(crate) struct ScheduleWatch {
     trimmed: Counter,
     history: Arc<HistoryLog>,
     processes: tokio::sync::watch::Receiver<Processes>,
-    app: tokio::sync::watch::Receiver<AppStatus>,
     recent_move: RecentMove,
 }
 
@@ -139,7 +139,6 @@ impl ScheduleWatch {
             trimmed: pod.metrics.native_trimmed.clone(),
             history: Arc::clone(&pod.history),
             processes: pod.processes.subscribe(),
-            app: pod.app.clone(),
             recent_move: RecentMove::default(),
         }
     }
@@ -220,7 +219,6 @@ impl ScheduleWatch {
             state: &session.state,
             has_several_workloads: newest.len() > 1,
             process,
-            lacks_preload: self.app.borrow().healthy && !self.processes.borrow().have_connected(),
             history: &self.history,
             token: round.term.token(),
             move_start: self.recent_move.start(),
@@ -234,9 +232,14 @@ impl ScheduleWatch {
                 .plan(client.server, &session.keys, snapshot, &results.schedules);
         }
 
+        let mut problems = results.problems;
+        // Otherwise the duty for the queues reports this, because it also works without the guard.
+        if file.queues.is_none() {
+            problems.extend(takeovers::problems(&file.schedules, snapshot.queues.keys()));
+        }
         Ok(Report {
             next: next_poll(&status),
-            problems: results.problems,
+            problems,
             output: WatchOutput {
                 status: Some(status),
                 schedules: Some((read_at, results.schedules.into())),

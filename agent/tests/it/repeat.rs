@@ -248,8 +248,7 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
     } = Bench::new(VONA).await;
     let template = json!({"ids": "repeat:a:", "name": "a", "data": "x".repeat(50_000), "options": {"repeat": {"every": 5}}});
     let queue = json!({"templates": {"a": template}, "declared": {}});
-    let mut state = WatchState::default();
-    state.queues = (0..40)
+    let queues = (0..40)
         .map(|tenant| {
             (
                 tenant.to_string(),
@@ -257,6 +256,7 @@ async fn the_state_of_many_tenants_is_saved_in_parts_and_loaded_whole() {
             )
         })
         .collect();
+    let mut state = WatchState { queues };
     let writes = || {
         let report: String = server.run(&["INFO", "commandstats"]);
         let calls = report.split_once("cmdstat_hget:calls=").unwrap().1;

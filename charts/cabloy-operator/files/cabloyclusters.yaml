@@ -2342,7 +2342,7 @@ spec:
                     - queue
                     type: object
                   putBack:
-                    description: Number of times that the app added a schedule again that Redis had lost.
+                    description: Number of times that the app added a schedule again that Redis had lost. It starts at 0 if Redis loses all data.
                     format: int64
                     type: integer
                   queues:

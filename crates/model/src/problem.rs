@@ -811,8 +811,8 @@ problems! {
         /// `docs/reference/limits.md#raise-the-memory`.
         NotGuarded: Warning, Schedules, Leader, WorkAtRisk, None;
         /// Some native schedules or app startups are not watched. The status lacks them, because a limit is
-        /// reached, or because another resource guards them. During a move of the queues, it also names a manual run
-        /// that waits for a server that the leader cannot read.
+        /// reached, a pod runs without the preload, or another resource guards them. During a move of the queues, it
+        /// also names a manual run that waits for a server that the leader cannot read.
         ///
         /// If another resource guards them, use that one to see and suspend them. Otherwise compare their number with
         /// the limits. See `docs/reference/limits.md#fixed-limits` and

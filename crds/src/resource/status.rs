@@ -123,7 +123,7 @@ pub struct NativeSchedulesStatus {
     pub queues: i64,
     /// Number of native schedules.
     pub schedules: i64,
-    /// Number of times that the app added a schedule again that Redis had lost.
+    /// Number of times that the app added a schedule again that Redis had lost. It starts at 0 if Redis loses all data.
     #[serde(rename = "putBack")]
     pub restored: i64,
     /// Schedule that was restored last.

@@ -7,7 +7,9 @@ mod failures;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use cabloy_crds::resource::status::{CabloyClusterStatus, RestoredScheduleStatus};
+use cabloy_crds::resource::status::{
+    CabloyClusterStatus, NativeSchedulesStatus, RestoredScheduleStatus,
+};
 use cabloy_model::files::agent_config::Queues;
 use cabloy_model::job_request::{JobAction, JobReceipt, JobRequest};
 use cabloy_model::message;
@@ -150,10 +152,18 @@ pub fn restored_schedules_note(
     let after = after.native_schedules.as_ref()?;
     // Without an earlier status, an Event may already have reported them.
     let before = before?.native_schedules.as_ref()?;
-    let count = after.restored.saturating_sub(before.restored);
-    if count <= 0 {
+    let last_time = |status: &NativeSchedulesStatus| {
+        let last = status.last_restored.as_ref()?;
+        last.at.parse::<jiff::Timestamp>().ok()
+    };
+    let count = if after.restored > before.restored {
+        after.restored - before.restored
+    } else if last_time(after) > last_time(before) {
+        // Redis has lost the count together with the schedules.
+        after.restored
+    } else {
         return None;
-    }
+    };
 
     let RestoredScheduleStatus {
         queue, key, next, ..

@@ -28,18 +28,27 @@ async fn a_takeover_without_the_guard_does_too(framework: Framework) -> Result<(
     take_over(framework, "Ignore").await
 }
 
+/// The worker never leads, so only its heartbeat can tell the leader.
 async fn a_takeover_without_the_preload_is_reported(framework: Framework) -> Result<()> {
     let app = RealApp::new(framework, Project::default()).await?;
-    let shop = &mut Shop::apply(app, &json!({}))?;
+    let workloads = json!([{"name": "web"}, {"name": "worker", "elect": false}]);
+    let shop = &mut Shop::apply(app, &json!({"workloads": workloads}))?;
     let release = Release::new("1").schedules(&json!({"night": {"every": RARELY_MS}}));
-    shop.deploy(&release.without_link_to_agent());
+    shop.deploy(&release);
+    shop.deploy_to("worker", &release.clone().without_link_to_agent())?;
     shop.add_ready_pod("web").await?;
+    let worker = shop.add_ready_pod("worker").await?;
+    let cause = format!("the preload does not report in pod {worker},");
+    until_problem(shop, ProblemKind::NotWatched, &cause).await?;
     shop.spec["schedules"] = json!([takes_over("night", "shop-release.night")]);
-    until_problem(
-        shop,
-        ProblemKind::NotTakenOver,
-        "shop-release.night runs beside",
-    )
+    until_problem(shop, ProblemKind::NotTakenOver, &cause).await?;
+
+    shop.deploy_to("worker", &release)?;
+    shop.add_ready_pod("worker").await?;
+    shop.terminate(&worker).await?;
+    shop.until("the warning to end", |shop| {
+        !has_problem(shop, ProblemKind::NotTakenOver, "")
+    })
     .await
 }
 

@@ -24,13 +24,13 @@ use super::job_requests::JobRequests;
 use super::job_retention::remove_old_jobs;
 use super::serial_locks::locked_queues;
 use super::store::{EMPTY, Purpose, QueueStore, SEARCHED};
-use super::takeovers;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::queue_state::EventSummaries;
 use crate::circuit_breaker::OptionalTask;
 use crate::config::files::LoadedConfig;
 use crate::limits;
 use crate::native::role_client::RoleError;
+use crate::native::takeovers;
 use crate::pod::Pod;
 use crate::pod::duty::{Duty, Next, Report, Round};
 use crate::redis::role_connections::RoleConnections;
@@ -159,7 +159,7 @@ async fn poll(
     let mut problems = warnings(&store, &queues, &totals, now);
     problems.extend(takeovers::problems(
         &loaded.file.schedules,
-        state.finder.names(),
+        state.finder.names().iter(),
     ));
 
     let requested = state.requests.carry_out(&mut store, now).await;

@@ -11,16 +11,21 @@ use cabloy_model::reports::agent_problem::Problem;
 use cabloy_model::reports::agent_status::ScheduleStatus;
 
 use super::{MAX_SCHEDULES, PollContext};
+use crate::native::pod_reports::PodReports;
 
 /// `total` is the number of native schedules in Redis, of which `schedules` may be only the first.
 pub(super) fn problems(
     context: &PollContext<'_>,
+    pod_reports: &PodReports,
     schedules: &[ScheduleStatus],
     total: usize,
 ) -> Vec<Problem> {
     let suspended = &context.requests.suspended;
     let mut problems = Vec::new();
-    problems.extend(preload_problem(context, total));
+    if total > 0 {
+        problems.extend(silent_preload(pod_reports));
+    }
+    problems.extend(wrong_app_name(context));
     if total > MAX_SCHEDULES {
         let message = format!("only {MAX_SCHEDULES} of {total} native schedules are watched");
         problems.push(problem(ProblemKind::NotWatched, message));
@@ -32,25 +37,28 @@ pub(super) fn problems(
     problems
 }
 
-/// Returns a problem if nothing skips the ticks of a schedule that is taken over, and that Redis still has.
-pub(super) fn unskipped_ticks(context: &PollContext<'_>, native: &str) -> Option<Problem> {
-    if !context.lacks_preload {
-        return None;
-    }
+/// Returns a problem if a pod does not skip the ticks of a schedule that is taken over, and that Redis still has.
+pub(super) fn unskipped_ticks(pod_reports: &PodReports, native: &str) -> Option<Problem> {
+    let pod = pod_reports.pod_without_preload()?;
     let message = format!(
-        "the preload does not report, so the native schedule {native} runs beside the one that \
-         takes it over: let NODE_OPTIONS reach the app, or disable that schedule in the app"
+        "the preload does not report in pod {pod}, so the native schedule {native} runs beside \
+         the one that takes it over: let NODE_OPTIONS reach the app, or disable that schedule in \
+         the app"
     );
     Some(problem(ProblemKind::NotTakenOver, message))
 }
 
-fn preload_problem(context: &PollContext<'_>, total: usize) -> Option<Problem> {
-    let Some(process) = &context.process else {
-        let message = "the preload does not report, so startups and skipped ticks are not watched";
-        return (total > 0).then(|| problem(ProblemKind::NotWatched, message.to_owned()));
-    };
+fn silent_preload(pod_reports: &PodReports) -> Option<Problem> {
+    let pod = pod_reports.pod_without_preload()?;
+    let message = format!(
+        "the preload does not report in pod {pod}, so a deploy can lose native schedules, and \
+         startups and skipped ticks are not watched: let NODE_OPTIONS reach the app"
+    );
+    Some(problem(ProblemKind::NotWatched, message))
+}
 
-    let name = process.app.as_ref()?;
+fn wrong_app_name(context: &PollContext<'_>) -> Option<Problem> {
+    let name = context.process.as_ref()?.app.as_ref()?;
     if *name == context.file.app.name {
         return None;
     }

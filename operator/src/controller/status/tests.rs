@@ -1154,6 +1154,13 @@ fn native_schedules_that_were_restored_are_worth_one_event() {
         ),
         (None, None)
     );
+
+    // An emptied Redis counts from 0 again.
+    let mut again = after.clone();
+    let native = again.native_schedules.as_mut().unwrap();
+    native.last_restored.as_mut().unwrap().at = "2100-01-01T00:00:00Z".into();
+    let note = restored_schedules_note(Some(&after), &again).unwrap();
+    assert!(note.contains("again, 3 times"), "{note}");
 }
 
 #[test]
