@@ -41,7 +41,7 @@ spec:
             - {name: logs, mountPath: /var/log/vona}
       volumes:
         - {name: home, emptyDir: {}}                 # uploads, in ~/.vona; in production, a volume that all pods share
-        - {name: logs, emptyDir: {sizeLimit: 1Gi}}
+        - {name: logs, emptyDir: {}}
 ---
 apiVersion: v1
 kind: Service
