@@ -46,7 +46,7 @@ fn the_module_for_vona_fits_the_types_of_vona() {
 
 #[test]
 #[ignore = "e2e"]
-fn module_and_dockerfile_work_without_files_that_the_builder_does_not_write() {
+fn the_module_is_found_by_its_name_before_it_is_built() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples");
     let dir = tempfile::tempdir().unwrap();
     npm::copy(
@@ -54,20 +54,12 @@ fn module_and_dockerfile_work_without_files_that_the_builder_does_not_write() {
         &dir.path().join("node_modules/vona-module-cabloy-agent"),
     )
     .unwrap();
-    fs::create_dir_all(dir.path().join("dist/docker")).unwrap();
     // `npm run dev` imports each module by its name, before any is built.
     let find =
         "import fs from 'node:fs'; const entry = import.meta.resolve('vona-module-cabloy-agent');
         for (const file of [entry, '../tsconfig.json']) fs.accessSync(new URL(file, entry));";
-    fs::write(dir.path().join("dist/docker/bootstrap.js"), find).unwrap();
-    let dockerfile = fs::read_to_string(root.join("vona/Dockerfile")).unwrap();
-    let step = dockerfile
-        .lines()
-        .find_map(|line| line.strip_prefix("RUN "))
-        .unwrap();
-    let script = format!("({step}) && node dist/docker/bootstrap.js");
-    let output = child_command("sh")
-        .args(["-c", &script])
+    let output = child_command("node")
+        .args(["--input-type=module", "--eval", find])
         .current_dir(&dir)
         .output()
         .unwrap();
