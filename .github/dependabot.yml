@@ -18,7 +18,7 @@ updates:
       frameworks: {patterns: ["vona*", "egg-born-*"]}
       tools: {patterns: ["*"]}
   - package-ecosystem: gomod
-    directories: [/bench/go, /tests/tools/kube, /tests/tools/otlp]
+    directories: [/bench/go, /tests/tools/helm, /tests/tools/kube, /tests/tools/otlp]
     schedule: {interval: weekly}
     ignore:
       # Kubernetes moves together with its `replace` lines, and with COMPILED_VERSION in tests/src/tools.rs.

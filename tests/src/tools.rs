@@ -1,7 +1,7 @@
 //! Programs of the test clusters.
 //!
 //! A control plane needs neither root nor Go. Its programs come from `KUBEBUILDER_ASSETS` or `PATH`, or else from
-//! conda-forge. A machine that cannot download them compiles them from the Go module in `tests/tools/kube`.
+//! conda-forge. A machine that cannot download them compiles them from the Go modules in `tests/tools`.
 
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
@@ -210,6 +210,7 @@ fn fetch(name: &str, packages: &[&str]) -> Result<PathBuf> {
     );
     let folder = match name {
         "etcd" => compile_own()?,
+        "helm" => compile_helm()?,
         _ => compile_kubernetes()?,
     };
     Ok(folder.join(name))
@@ -282,6 +283,19 @@ fn compile_own() -> Result<PathBuf> {
     own.built()
 }
 
+/// Returns the folder of the compiled Helm.
+fn compile_helm() -> Result<PathBuf> {
+    let helm = GoModule {
+        name: "helm",
+        dir: &checkout().join("tests/tools/helm"),
+        ldflags: String::new(),
+        inlines: false,
+        packages: &["helm.sh/helm/v3/cmd/helm"],
+        links: &[],
+    };
+    helm.built()
+}
+
 /// Returns the folder of the compiled programs. Compiles them first if the cache does not have them, which takes five
 /// minutes.
 fn compile_kubernetes() -> Result<PathBuf> {
@@ -294,12 +308,7 @@ fn compile_kubernetes() -> Result<PathBuf> {
             "{version}Version=v{COMPILED_VERSION} {version}Major=1 {version}Minor={minor}"
         ),
         inlines: false,
-        packages: &[
-            ".",
-            "./coredns",
-            "k8s.io/kubernetes/cmd/kubectl",
-            "helm.sh/helm/v3/cmd/helm",
-        ],
+        packages: &[".", "./coredns", "k8s.io/kubernetes/cmd/kubectl"],
         links: &COMPONENTS,
     };
     kube.built()
