@@ -43,7 +43,7 @@ const ROLLOUT_RUN_TIMEOUT_MS = 60000;
  * @typedef {object} Facts What a process knows of one schedule of one tenant.
  * @property {string} name
  * @property {'missing' | 'different' | 'jobless' | 'same'} state `jobless`: Redis has the schedule, but not its next
- *   job. `different`: with other options, or in another queue.
+ *   job. `different`: with other options, in another queue, or at other times than before a move.
  * @property {number} ageMs Time since this process first saw that state.
  * @property {boolean} wasStored Whether this process has ever seen the schedule in Redis.
  * @property {boolean} isSettled Whether it has dealt with the schedule since its release was rolled out.
@@ -121,6 +121,25 @@ function nextStep(facts, own, peers) {
   return wasStored && isSettled ? 'restore' : 'add';
 }
 
+/**
+ * Returns the tick with which a new server continues an interval. A tick that is due already has its job on the old
+ * server: an old pod runs that job, or the agent moves it.
+ * @type {(oldTick: number, every: number, now: number) => number}
+ */
+function firstTickAfterMove(oldTick, every, now) {
+  if (oldTick > now) return oldTick;
+  return oldTick + (Math.floor((now - oldTick) / every) + 1) * every;
+}
+
+/**
+ * Whether the next tick on the new server fits that on the old one. After a revert, the new server still has the
+ * interval as the app once left it.
+ * @type {(ticks: {tick: number, oldTick: number}, every: number, now: number) => boolean}
+ */
+function continuesInterval({ tick, oldTick }, every, now) {
+  return (tick - oldTick) % every === 0 && tick >= oldTick && tick <= firstTickAfterMove(oldTick, every, now);
+}
+
 /** @type {(hash: string, peers: Peers) => boolean} Whether a ready pod of this revision has listed its schedules. */
 const isKnown = (hash, { releases }) => releases.some(({ revision, schedules }) => revision === hash && schedules);
 
@@ -170,4 +189,12 @@ function startsRollout({ revision, workload, since }, rolledOut) {
   });
 }
 
-module.exports = { CONFIRM_MS, nextStep, rolloutRunStep, startsRollout, tickStep };
+module.exports = {
+  CONFIRM_MS,
+  continuesInterval,
+  firstTickAfterMove,
+  nextStep,
+  rolloutRunStep,
+  startsRollout,
+  tickStep,
+};

@@ -4,7 +4,8 @@
 // just that job, it never runs again.
 'use strict';
 
-const { startsRollout } = require('./schedule-rules.cjs');
+const { continuesInterval, startsRollout } = require('./schedule-rules.cjs');
+const { readOldTick } = require('./tick-claims.cjs');
 
 /** Time after its heartbeat for which a pod counts as running. */
 const POD_TIMEOUT_MS = 10000;
@@ -31,8 +32,8 @@ redis.call('HSET', KEYS[1], 'journal', cjson.encode(log))`;
 /**
  * @typedef {object} Declared A schedule in the app's code.
  * @property {string} name `<module>.<name>`.
- * @property {{limit?: number, endDate?: string | number | Date, immediately?: boolean}} repeat Repeat options of
- *   BullMQ.
+ * @property {{every?: number, limit?: number, endDate?: string | number | Date, immediately?: boolean}} repeat Repeat
+ *   options of BullMQ.
  * @property {(tenant: string) => Stored} of
  */
 
@@ -44,7 +45,10 @@ redis.call('HSET', KEYS[1], 'journal', cjson.encode(log))`;
  * @property {(tick: string | number) => string} jobId
  * @property {(listed: string[]) => Promise<'missing' | 'same' | 'different'>} compare Gets the members of that set.
  * @property {() => Promise<unknown>} validate Resolves to the error if BullMQ would refuse the repeat options.
- * @property {(exists: boolean) => Promise<unknown>} add Adds the schedule, or the next job of one that exists.
+ * @property {(redis: any) => Promise<number | undefined>} [readNextTick] Reads its next tick on another server, if that
+ *   has the same timetable. Absent if the timetable gives the same ticks on each server.
+ * @property {(exists: boolean, oldTick?: number) => Promise<unknown>} add Adds the schedule, or the next job of one that
+ *   exists.
  * @property {() => Promise<unknown>} runNow Adds one tick beside the timetable.
  * @property {() => Promise<unknown>} removeOthers Removes other versions of the schedule. A tick that is due stays.
  * @property {(queue: string) => Promise<unknown>} [removeFrom] Does that in another queue. Absent if the framework has
@@ -56,6 +60,7 @@ redis.call('HSET', KEYS[1], 'journal', cjson.encode(log))`;
  * @property {import('./schedule-rules.cjs').Facts['state']} state
  * @property {string} [tick] The tick that lacks its job.
  * @property {string[]} [leftIn] Other queues that have the schedule.
+ * @property {number} [oldTick] Its next tick on the server from which the queues move.
  */
 
 /** @typedef {Map<string, Promise<string[]>>} Reads Replies that the schedules of one comparison share, by command. */
@@ -176,6 +181,21 @@ class ScheduleStore {
   }
 
   /**
+   * Adds what the old server of a move knows. A schedule that does not continue from there counts as different.
+   * @type {(schedule: Declared, tenant: string, observed: Observed) => Promise<Observed>}
+   */
+  async compareWithOldServer({ repeat, of }, tenant, observed) {
+    const stored = of(tenant);
+    const oldTick = await readOldTick(this.redis, stored);
+    if (oldTick === undefined) return observed;
+    if (observed.state !== 'same') return { ...observed, oldTick };
+
+    const tick = Number(await this.redis.zscore(stored.queue.toKey('repeat'), stored.key));
+    const continues = continuesInterval({ tick, oldTick }, Number(repeat.every), Date.now());
+    return continues ? observed : { state: 'different', oldTick };
+  }
+
+  /**
    * Removes the other versions of a schedule from all queues.
    * @type {(stored: Stored, before: Observed) => Promise<void>}
    */
@@ -193,7 +213,7 @@ class ScheduleStore {
     const invalid = await stored.validate();
     if (invalid) throw invalid;
     if (before.state === 'different') await this.remove(stored, before);
-    await stored.add(before.state === 'jobless');
+    await stored.add(before.state === 'jobless', before.oldTick);
 
     const after = await this.observe(schedule, tenant, new Map());
     if (after.state !== 'missing' && (after.state !== 'jobless' || after.tick !== before.tick)) return true;

@@ -419,6 +419,9 @@ class Schedules {
     const isInPlace = observed.state === 'same' && last && last.state === 'same' && tenant.settled.has(schedule.name);
     const leftIn = isInPlace ? [] : await this.findLeftovers(schedule.of(tenant.name), reads);
     if (leftIn.length > 0) observed = { state: 'different', leftIn };
+    if (!tenant.settled.has(schedule.name)) {
+      observed = await this.openStore().compareWithOldServer(schedule, tenant.name, observed);
+    }
 
     const isSameDifference =
       last && last.step !== 'keep' && last.state === observed.state && last.tick === observed.tick;
@@ -462,8 +465,8 @@ class Schedules {
       }
     }
     const run = async () => {
-      // BullMQ itself runs such a schedule when it is written.
-      if (step !== 'run') return;
+      // BullMQ itself runs such a schedule when it is written, unless it continues from the old server.
+      if (step !== 'run' && entry.oldTick === undefined) return;
       await store.recordRollout(name, this.ownRelease());
       await of(tenant).runNow();
     };

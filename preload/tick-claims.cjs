@@ -4,11 +4,13 @@
 // twice. Both kinds of pods reach the old server. There each claims a tick for its own server, and the first claim
 // wins. The app may remove finished jobs, so only the claim proves that a tick has run. The agent's `take.lua` reads it
 // too, when it moves the jobs that old pods have left.
+//
+// Vona counts an interval from the moment at which it is added. So new pods also read its next tick from the old server.
 'use strict';
 
 const { redisOf } = require('./bullmq.cjs');
 const { log } = require('./hooks.cjs');
-const { duplicate } = require('./leader-file.cjs');
+const { duplicate, namesServer } = require('./leader-file.cjs');
 
 /** Claims each key for its value, and returns 1 if all have it. The last argument is the time to live. */
 const CLAIM = `for index, key in ipairs(KEYS) do
@@ -22,7 +24,7 @@ const CLAIM_TTL_MS = 24 * 60 * 60 * 1000;
 
 const TIMEOUT_MS = 2000;
 
-/** Time without claims after the old server has failed, so that a dead one does not delay each tick. */
+/** Time for which an old server is left alone after it has failed, so that a dead one does not delay each tick. */
 const PAUSE_MS = 30000;
 
 const OPTIONS = {
@@ -34,38 +36,70 @@ const OPTIONS = {
 
 /** @type {import('./leader-file.cjs').LeaderFile | undefined} */
 let leaderFile;
-let pausedUntil = 0;
+
+/** @typedef {import('./leader-file.cjs').Contents['moves'][number]} Move */
+
+/** @type {Map<string, number>} End of the pause of each old server that has failed. */
+const pausedUntil = new Map();
 
 /**
- * Connections to old servers, while claims use them. The ticks of all tenants may be due in the same second.
- * @type {Map<string, {redis: any, claims: number}>}
+ * Moves that this process has seen, by their old server. Tenants start when their pod is ready, so a move can end before
+ * the last one has its schedules.
+ * @type {Map<string, Move>}
+ */
+const seenMoves = new Map();
+
+/**
+ * Connections to old servers, while they are in use. The ticks of all tenants may be due in the same second.
+ * @type {Map<string, {redis: any, users: number}>}
  */
 const connections = new Map();
+
+/** @type {(move: Move) => string} */
+const serverOf = ({ from }) => JSON.stringify(from);
+
+/** @type {(move: Move) => boolean} */
+const isPaused = move => Date.now() < (pausedUntil.get(serverOf(move)) || 0);
+
+/** @type {(move: Move, error: unknown) => void} */
+function pause(move, error) {
+  if (!isPaused(move)) log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);
+  pausedUntil.set(serverOf(move), Date.now() + PAUSE_MS);
+}
+
+/** @returns {Move[]} Open moves from servers on which the app has had its queues. Two edits in a row leave two. */
+function readMoves() {
+  const moves = leaderFile ? leaderFile.read().moves.filter(({ data, unused }) => data.jobs && !unused) : [];
+  for (const move of moves) seenMoves.set(serverOf(move), move);
+  return moves;
+}
 
 /** @param {import('./leader-file.cjs').LeaderFile} file */
 function useLeaderFile(file) {
   leaderFile = file;
+  readMoves();
 }
 
 /**
+ * @template Result
  * @param {any} client Any client of the app.
  * @param {object} options Those of the old server.
- * @param {(oldServer: any) => Promise<boolean>} claim
+ * @param {(oldServer: any) => Promise<Result>} use
  */
-async function withOldServer(client, options, claim) {
+async function withOldServer(client, options, use) {
   const id = JSON.stringify(options);
   let connection = connections.get(id);
   if (!connection) {
     // The command fails with the same error.
-    connection = { redis: duplicate(client, { ...options, ...OPTIONS }, () => {}), claims: 0 };
+    connection = { redis: duplicate(client, { ...options, ...OPTIONS }, () => {}), users: 0 };
     connections.set(id, connection);
   }
-  connection.claims += 1;
+  connection.users += 1;
   try {
-    return await claim(connection.redis);
+    return await use(connection.redis);
   } finally {
-    connection.claims -= 1;
-    if (connection.claims === 0) {
+    connection.users -= 1;
+    if (connection.users === 0) {
       connections.delete(id);
       connection.redis.disconnect();
     }
@@ -76,8 +110,10 @@ async function withOldServer(client, options, claim) {
 const dueOf = job => Number(job.id.split(':').pop());
 
 /**
+ * An interval has other due times on the new server if the old one did not answer `readOldTick`, or if a pod of 0.7.0
+ * has added it.
  * @param {any} job
- * @returns {number} What the two jobs of a tick have in common. Each server starts an interval at another time.
+ * @returns {number} What the two jobs of a tick have in common.
  */
 function slotOf(job) {
   const due = dueOf(job);
@@ -107,8 +143,8 @@ async function isStale(oldServer, job) {
  * @returns {Promise<boolean>} Whether another job has claimed or run this tick.
  */
 async function isDuplicate(job, schedule) {
-  const move = leaderFile && leaderFile.read().moves.find(({ data, unused }) => data.jobs && !unused);
-  if (!leaderFile || !move || !move.data.jobs || Date.now() < pausedUntil) return false;
+  const [move] = readMoves();
+  if (!leaderFile || !move || !move.data.jobs || isPaused(move)) return false;
 
   // A job that is tried again has won its claim, maybe before it moved to this server.
   if (job.attemptsMade > 1 || job.attemptsStarted > 1 || job.stalledCounter > 0) return false;
@@ -127,10 +163,50 @@ async function isDuplicate(job, schedule) {
       return (await oldServer.eval(CLAIM, keys.length, ...keys, ownServer, String(job.timestamp), CLAIM_TTL_MS)) === 0;
     });
   } catch (error) {
-    log(`warning: ticks may run twice, because the old server of role queue fails: ${error}`);
-    pausedUntil = Date.now() + PAUSE_MS;
+    pause(move, error);
     return false;
   }
 }
 
-module.exports = { isDuplicate, useLeaderFile };
+/**
+ * @param {any} client The app's client of role `queue`.
+ * @param {import('./schedule-store.cjs').Stored} stored
+ * @param {Move} move
+ * @param {Move[]} open
+ * @returns {Promise<number | undefined>} The next tick on the old server of this move, if the new one can continue it.
+ */
+async function readTickOfMove(client, { queue, jobId, readNextTick }, move, open) {
+  if (!leaderFile || !readNextTick || isPaused(move)) return undefined;
+  const isOpen = open.includes(move);
+  try {
+    const options = leaderFile.optionsOf({ client: move.from });
+    const isOwnServer = namesServer(client.options, options) && Number(client.options.db) === (options.db || 0);
+    if (isOwnServer) return undefined;
+    return await withOldServer(client, options, async oldServer => {
+      const tick = await readNextTick(oldServer);
+      if (isOpen || tick === undefined || tick > Date.now()) return tick;
+      // Nobody runs a tick that became due there after the move. A new interval makes up for it at once.
+      return (await oldServer.exists(queue.toKey(jobId(tick)))) ? undefined : tick;
+    });
+  } catch (error) {
+    // After the move, the user may delete the server.
+    if (isOpen) pause(move, error);
+    else seenMoves.delete(serverOf(move));
+    return undefined;
+  }
+}
+
+/**
+ * @param {any} client The app's client of role `queue`.
+ * @param {import('./schedule-store.cjs').Stored} stored
+ * @returns {Promise<number | undefined>} The next tick of this schedule on the old server, which may be overdue. Of
+ *   several old servers, the one that has run it last counts.
+ */
+async function readOldTick(client, stored) {
+  const open = readMoves();
+  const answers = await Promise.all([...seenMoves.values()].map(move => readTickOfMove(client, stored, move, open)));
+  const ticks = answers.filter(tick => tick !== undefined);
+  return ticks.length > 0 ? Math.max(...ticks) : undefined;
+}
+
+module.exports = { isDuplicate, readOldTick, useLeaderFile };

@@ -7,6 +7,7 @@ const { runUnlessSucceeded } = require('./debounce.cjs');
 const { attempt, messageOf, missing, patch } = require('./hooks.cjs');
 const { VONA, checkNames, service } = require('./private-names.cjs');
 const { recordLock, track } = require('./running-startups.cjs');
+const { firstTickAfterMove } = require('./schedule-rules.cjs');
 const { Startups } = require('./startups.cjs');
 
 const SCHEDULE_STARTUP = 'a-schedule:loadSchedules';
@@ -55,6 +56,45 @@ async function adoptNextJob(queue, key) {
       .map((/** @type {string} */ id) => id.slice(prefix.length));
     const next = ticks.find(tick => Number(tick) > Date.now());
     if (next) await redis.zadd(queue.toKey('repeat'), 'NX', next, key);
+  }
+}
+
+/**
+ * @param {any} redis
+ * @param {any} queue
+ * @param {string} key
+ * @param {object} repeat
+ * @returns {Promise<number | undefined>} The next tick, if this server has the schedule with these repeat options.
+ */
+async function readNextTick(redis, queue, key, repeat) {
+  const [tick, data] = await Promise.all([
+    redis.zscore(queue.toKey('repeat'), key),
+    redis.hget(queue.toKey(`repeat:${key}`), 'data'),
+  ]);
+  if (!tick || !data) return undefined;
+  const isSame = isDeepStrictEqual(JSON.parse(data).options.jobOptions.repeat, JSON.parse(JSON.stringify(repeat)));
+  return isSame ? Number(tick) : undefined;
+}
+
+/**
+ * Lets Vona write an interval that continues from another server. Without a `startDate`, BullMQ would run it at once.
+ * Only BullMQ gets that date, because Vona compares the options in the job's data with its code.
+ * @param {any} queue
+ * @param {string} key
+ * @param {number} oldTick
+ * @param {() => Promise<unknown>} write
+ */
+async function continueInterval(queue, key, oldTick, write) {
+  const { upsertJobScheduler } = queue;
+  queue.upsertJobScheduler = (/** @type {string} */ id, /** @type {any} */ repeat, /** @type {object} */ template) => {
+    if (id !== key) return upsertJobScheduler.call(queue, id, repeat, template);
+    const startDate = firstTickAfterMove(oldTick, Number(repeat.every), Date.now());
+    return upsertJobScheduler.call(queue, id, { ...repeat, immediately: false, startDate }, template);
+  };
+  try {
+    return await write();
+  } finally {
+    delete queue.upsertJobScheduler;
   }
 }
 
@@ -115,12 +155,13 @@ function adapterOf(app, isUp) {
           jobId: `repeat:${key}:${Date.now()}`,
         }),
       validate: () => findRepeatError(queue, repeat),
-      async add(exists) {
+      readNextTick: repeat && repeat.every ? redis => readNextTick(redis, queue, key, repeat) : undefined,
+      async add(exists, oldTick) {
         // Vona deletes a schedule before it adds it. One whose last tick is over would vanish instead of having ended.
         if (exists && repeat.endDate)
           return queue.upsertJobScheduler(key, repeat, (await queue.getJobScheduler(key)).template);
         if (!exists) await adoptNextJob(queue, key);
-        return write();
+        return oldTick === undefined ? write() : continueInterval(queue, key, oldTick, write);
       },
       removeOthers: () => removeSchedule(queue, key),
       async removeFrom(otherName) {

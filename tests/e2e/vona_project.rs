@@ -220,6 +220,7 @@ kubectl wait cabloycluster/shop --for condition=DataMoved --timeout 4m
 
     project.shell("cabloy resume app/shop-order.digest").await;
     checks::await_runs(stage, "digest", 2).await;
+    checks::daily_schedule_ran_once(&stage.calls().await);
 }
 
 /// Follows the manual. After the move, the app's own settings lack the new server.

@@ -61,6 +61,14 @@ fn the_drain_keeps_its_rules_with_each_version_of_bullmq() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn an_interval_of_vona_keeps_its_time_in_a_move() -> Result<()> {
+    for bullmq in ["bullmq", "bullmq-6"] {
+        assert_passes("intervals.js", &[], ("BULLMQ", bullmq))?;
+    }
+    Ok(())
+}
+
 fn assert_no_difference(first_seed: u64, seeds: u64) -> Result<()> {
     let count = seeds.div_ceil(IOREDIS.len() as u64);
     for (index, ioredis) in (0..).zip(IOREDIS) {
