@@ -135,6 +135,25 @@ function describe(options, isSameServer) {
 }
 
 /**
+ * To follow the resource could leave the data behind. To stay would record a place at which nobody has seen it.
+ * @param {any} boot
+ * @param {{name: string, own: any}[]} clients Their own servers have not answered.
+ * @returns {Error}
+ */
+function undecidedError(boot, clients) {
+  /** @type {(texts: string[]) => string} */
+  const list = texts => [...new Set(texts)].join(', ');
+  const servers = list(clients.map(({ own }) => serverOf(own)));
+  const roles = list(clients.map(({ name }) => `redis.roles.${boot.roles.includes(name) ? name : 'default'}`));
+  return new StartupError(
+    `Redis client ${list(clients.map(({ name }) => name))}`,
+    `the app's own settings name ${servers}, which does not answer or refuses the login, and may have the app's data`,
+    'start that server, or correct those settings. ' +
+      `To leave its data behind, write move: None in ${roles}, and run kubectl rollout restart`,
+  );
+}
+
+/**
  * Decides which clients stay where they are.
  * @param {any} boot
  * @param {ReturnType<typeof pendingClients>} pending
@@ -168,17 +187,19 @@ function findKept(boot, pending, { given, ownOf, ignoresDb = () => false }) {
 
   const unclear = differing.filter(pair => serverOf(pair.own) !== serverOf(pair.given));
   const relations = unclear.length > 0 ? require('./compare-servers.cjs').compareServers(unclear) : [];
+  // Locks expire, so a server of theirs has nothing to leave behind. Their role accepts no `move`.
+  const undecided = unclear.filter(
+    ({ name, stays }, index) => relations[index] === 'unknown' && !stays && name !== 'redlock',
+  );
+  if (undecided.length > 0) throw undecidedError(boot, undecided);
+
   const kept = new Map();
   report.kept = {};
   for (const pair of differing) {
     const { name, own } = pair;
     const relation = relations[unclear.indexOf(pair)] || 'same';
-    if (relation === 'unknown' && !pair.stays) {
-      const where = `neither ${serverOf(own)} nor ${serverOf(pair.given)} answers, so it is unknown which has its data`;
-      throw new StartupError(`Redis client ${name}`, where, 'start the server');
-    }
     // An address at which another process has found the client's data is no placeholder.
-    if (relation === 'silent' && !pair.stays) continue;
+    if ((relation === 'placeholder' || relation === 'unknown') && !pair.stays) continue;
     if (relation === 'same' && hasSameKeys(own, pair.given)) continue;
     // Vona gives a client with sentinels nothing of `base`, so it needs all its options.
     kept.set(name, { ...pair.written, ...own });

@@ -20,8 +20,9 @@ const RETRY_MS = 250;
  */
 
 /**
- * `silent`: the own address is a placeholder, or only the resource's server answers. `unknown`: neither answers.
- * @typedef {'same' | 'other' | 'silent' | 'unknown'} Relation
+ * `placeholder`: no pod can have had a server at the own address. `unknown`: the own server does not answer, or refuses
+ * the login. It may only restart, or have a new password, and still have the data.
+ * @typedef {'same' | 'other' | 'placeholder' | 'unknown'} Relation
  */
 
 /** @param {string[]} words */
@@ -36,6 +37,8 @@ const encode = words =>
  * @returns {Promise<string[]>}
  */
 function exchange({ host, port, path }, tls, commands) {
+  // A name server may take longer than the timeout to deny such a name.
+  if (!path && /\.invalid$/.test(host)) return Promise.reject(Object.assign(new Error(host), { code: 'RESERVED' }));
   const target = path ? { path } : { host, port: Number(port) };
   const socket = tls ? require('tls').connect({ ...target, ...tls }) : net.connect(target);
   let text = '';
@@ -70,27 +73,33 @@ async function findMaster(options) {
   ];
   /** @type {any[]} */
   const sentinels = options.sentinels;
-  const answers = sentinels.map(node => exchange({ port: 26379, ...node }, tls, commands).catch(() => []));
-  const [host, port] = (await Promise.all(answers)).find(answer => answer.length === 2) || [];
-  if (!host) throw new Error('no sentinel names the master');
-  return { host, port };
+  const results = await Promise.allSettled(sentinels.map(node => exchange({ port: 26379, ...node }, tls, commands)));
+  const answers = results.map(result => (result.status === 'fulfilled' ? result.value : []));
+  const [host, port] = answers.find(answer => answer.length === 2) || [];
+  if (host) return { host, port };
+  const errors = results.map(result => (result.status === 'rejected' ? result.reason : {}));
+  throw Object.assign(new Error('no sentinel names the master'), { errors });
 }
 
-/** @type {(error: any) => boolean} A reserved name, or the server on a developer's computer. */
-const isPlaceholder = ({ code, address = '', hostname = '' }) =>
-  hostname.endsWith('.invalid') || code === 'ENOENT' || (code === 'ECONNREFUSED' && /^(127\.|::1$|$)/.test(address));
+/**
+ * @param {any} error Of a connection. It has `errors` if there were several addresses to try.
+ * @returns {boolean} Whether it names a reserved host, or the server on a developer's computer.
+ */
+function isPlaceholder({ errors, code, address = '' }) {
+  if (errors) return errors.every(isPlaceholder);
+  return code === 'RESERVED' || code === 'ENOENT' || /^(127\.|::1$|0\.0\.0\.0$)/.test(address);
+}
 
 /**
  * @param {any} options
  * @param {number} db
  * @param {string[]} command
- * @param {number} retryMs Time in which a failed connection is tried again.
  * @returns {Promise<{replies?: string[], error?: any}>}
  */
-async function run(options, db, command, retryMs = TIMEOUT_MS) {
+async function run(options, db, command) {
   const select = db === 0 ? [] : [['SELECT', String(db)]];
   const commands = [...login(options.username, options.password), ...select, command];
-  const end = Date.now() + retryMs;
+  const end = Date.now() + TIMEOUT_MS;
   for (;;) {
     try {
       return { replies: await exchange(await findMaster(options), options.tls, commands) };
@@ -109,15 +118,9 @@ async function compare({ prefix, own, given }) {
   const token = require('crypto').randomBytes(16).toString('hex');
   const key = `${prefix}cabloy-agent:marker:${token}`;
   const { error } = await run(own, own.db, ['EXISTS', key]);
-  // The app cannot have run with a login that the server refuses. Any other error shows a server that it may use.
-  if (error && error.reply) return /^(WRONGPASS|NOAUTH)$/.test(error.reply) ? 'silent' : 'other';
-  if (error && isPlaceholder(error)) return 'silent';
-  if (error) {
-    // Both may be names of one server that restarts. The name of a single pod does not even exist meanwhile.
-    const other = (await run(given, given.db, ['EXISTS', key])).error;
-    if (other && !other.reply) return 'unknown';
-    if ((await run(own, own.db, ['EXISTS', key], 0)).error) return 'silent';
-  }
+  // Any reply but a refused login shows a server that the app may use.
+  if (error && error.reply) return /^(WRONGPASS|NOAUTH)$/.test(error.reply) ? 'unknown' : 'other';
+  if (error) return isPlaceholder(error) ? 'placeholder' : 'unknown';
 
   const written = await run(given, own.db, ['SET', key, token, 'PX', String(4 * TIMEOUT_MS)]);
   if (written.error) return 'other';
