@@ -17,7 +17,8 @@ function isOwn(client, command) {
   const { name, type } = kindOf(command);
   const isHandshake = client.status === 'connect' && command.pipelineIndex === undefined && HANDSHAKE.test(name);
   if (type === 'login' || isHandshake) return true;
-  return type === 'setting' && ownCommands.has(command);
+  // ioredis sends our SELECT again after a reconnect, and then takes the database for selected. The twin needs it too.
+  return type === 'setting' && name !== 'select' && ownCommands.has(command);
 }
 
 /**
