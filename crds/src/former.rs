@@ -88,8 +88,7 @@ fn hint(rename: &Rename) -> String {
         .iter()
         .map(|(old, new)| format!(", and {new} instead of {old}"));
     let defaults = if rename.old == GENERATION.old {
-        ". That also changes some defaults: see \
-             docs/operate/older-installations.md#former-names"
+        ". That also changes some defaults: see CHANGELOG-OLDER.md#former-names"
     } else {
         ""
     };

@@ -232,7 +232,7 @@ spec:
                     - generic
                     type: string
                   generation:
-                    description: 'Deprecated: write framework, and cabloy4 instead of v4. That also changes some defaults: see docs/operate/older-installations.md#former-names.'
+                    description: 'Deprecated: write framework, and cabloy4 instead of v4. That also changes some defaults: see CHANGELOG-OLDER.md#former-names.'
                     enum:
                     - v4
                     - vona

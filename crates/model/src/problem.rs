@@ -658,7 +658,7 @@ problems! {
         /// This version of the framework lacks a private interface, so a guarantee does not hold.
         ///
         /// Use a tested version of the framework, or upgrade the operator. See
-        /// `docs/reference/cabloyjs.md#tested-versions`.
+        /// `docs/reference/versions.md`.
         FrameworkUnsupported: Warning, App, Leader, WorkAtRisk, None;
         /// Agents do not answer the operator. The app and its schedules run anyway.
         ///
