@@ -226,7 +226,7 @@ kubectl wait cabloycluster/shop --for condition=DataMoved --timeout 4m
 async fn remove_operator(project: &Project) {
     let stage = &project.stage;
     let [.., (_, delete), (_, print_kept), (_, release)] =
-        &blocks("operate/upgrade.md", "## Uninstall")[..]
+        &blocks("start/install.md", "## Uninstall")[..]
     else {
         panic!("the manual has other commands");
     };

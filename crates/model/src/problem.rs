@@ -338,7 +338,7 @@ problems! {
         /// A newer agent is available.
         ///
         /// Run `kubectl rollout restart` for the workload. That updates the agent, unless `agent.update` is `Manual`.
-        /// See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// See `docs/start/install.md#4-update-the-agents`.
         UpdateAvailable: Hint, Operator, Operator, None, None;
     }
     RolledOut {
@@ -601,7 +601,7 @@ problems! {
         ///
         /// If the message names an address or a certificate, correct that in your Secret. Do not edit the operator's
         /// files. Instead, revert your last edit of the resource, or update the agents if they are too old for that
-        /// edit. See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// edit. See `docs/start/install.md#4-update-the-agents`.
         InvalidFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A Secret that an agent needs is missing. Or it lacks a key.
         ///
@@ -692,7 +692,7 @@ problems! {
         /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
         /// running, but may ignore parts of the resource, and `cabloy` refuses requests while it leads.
         ///
-        /// Run the command in the message, which updates the agents. See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// Run the command in the message, which updates the agents. See `docs/start/install.md#4-update-the-agents`.
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;
         /// Jobs wait, and no worker has taken one for five minutes.
         ///

@@ -8,7 +8,7 @@ use cabloy_tests::images;
 use cabloy_tests::testbed::Testbed;
 use tempfile::TempDir;
 
-const GUIDE: &str = "docs/operate/upgrade";
+const GUIDE: &str = "docs/start/install";
 
 pub(super) const REGISTRY: &str = "registry.invalid/team";
 

@@ -10,7 +10,7 @@ use cabloy_tests::releases::{Sample, names};
 use crate::harness::Stage;
 
 /// Pages that a user reads before an upgrade from the last release.
-const UPGRADE_PAGES: [&str; 2] = ["CHANGELOG.md", "docs/operate/upgrade.md"];
+const UPGRADE_PAGES: [&str; 2] = ["CHANGELOG.md", "docs/start/install.md"];
 
 /// End of the reason of a name that needs no upgrade step of its own, such as one that no page for users has shown.
 const NO_STEP: &str = "(no step)";
