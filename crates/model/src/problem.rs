@@ -644,7 +644,7 @@ problems! {
         /// when.
         ///
         /// If the agent was `OOMKilled`, raise `agent.resources.limits.memory`. See
-        /// `docs/reference/limits.md#optional-tasks` and `docs/reference/limits.md#raise-the-memory`.
+        /// `docs/reference/limits.md#if-an-agent-crashes` and `docs/reference/limits.md#raise-the-memory`.
         AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None;
         /// A pod still leads or has an open run, although it should have ended. Its node is probably lost.
         ///
@@ -658,7 +658,7 @@ problems! {
         /// This version of the framework lacks a private interface, so a guarantee does not hold.
         ///
         /// Use a tested version of the framework, or upgrade the operator. See
-        /// `docs/reference/versions.md`.
+        /// `docs/reference/limits.md#versions`.
         FrameworkUnsupported: Warning, App, Leader, WorkAtRisk, None;
         /// Agents do not answer the operator. The app and its schedules run anyway.
         ///
@@ -815,7 +815,7 @@ problems! {
         /// also names a manual run that waits for a server that the leader cannot read.
         ///
         /// If another resource guards them, use that one to see and suspend them. Otherwise compare their number with
-        /// the limits. See `docs/reference/limits.md#fixed-limits` and
+        /// the limits. See `docs/reference/limits.md#sizes` and
         /// `docs/guides/redis.md#share-the-keys-on-purpose`.
         NotWatched: Hint, Schedules, Leader, None, None;
         /// Redis has lost native schedules, or a pod with other code has deleted them. The app has added them again.

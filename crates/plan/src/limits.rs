@@ -1,4 +1,4 @@
-//! Limits of size and depth. `docs/reference/limits.md` lists them.
+//! Limits of size and depth. The message that refuses a resource names the limit.
 //!
 //! A lower limit would refuse resources that users have stored. `validate/size.rs` warns earlier.
 
