@@ -53,7 +53,7 @@ ENTRYPOINT ["/cabloy-operator"]
 CMD ["run"]
 
 
-# The command `cabloy`, for docker-compose: see docs/start/laptop.md.
+# The command `cabloy`, for docker-compose: see examples/compose/README.md.
 FROM scratch AS cli
 ARG VERSION=unknown
 LABEL org.opencontainers.image.title="cabloy-cli" \

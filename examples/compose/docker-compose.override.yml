@@ -1,5 +1,5 @@
 # Runs the schedules of schedules/shop.yaml beside the app of a CabloyJS project.
-# docs/start/laptop.md explains it. Docker Compose adds this service to those of
+# examples/compose/README.md explains it. Docker Compose adds this service to those of
 # docker-compose.yml, which has `app` and `redis`.
 services:
   cabloy:

@@ -757,17 +757,16 @@ problems! {
         RunSlow: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
-        /// Run it with the command that `cabloy status` prints. See `docs/reference/runs.md#missed-ticks`.
+        /// Run it with the command that `cabloy status` prints. See `docs/guides/schedules.md#missed-ticks`.
         TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick is due, and nothing shows that it has started.
         ///
-        /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once. See
-        /// `docs/reference/runs.md#overdue-ticks`.
+        /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once.
         TickOverdue: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [Symptom];
         /// The state of a schedule is ahead of the clock. The schedule shows `OVERDUE`, with "clock of Redis is or was
         /// ahead".
         ///
-        /// Correct the clock, and then run `cabloy rewind`. See `docs/reference/runs.md#clocks`.
+        /// Correct the clock, and then run `cabloy rewind`. See `docs/guides/schedules.md#clocks`.
         ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// The workloads have no pod that could run schedules.
         ///
@@ -860,7 +859,7 @@ problems! {
     /// works again.
     ///
     /// Repeat them with `cabloy run NAME --failed`, or dismiss them. See
-    /// `docs/reference/runs.md#failed-or-missed-ticks`.
+    /// `docs/guides/schedules.md#failed-or-missed-ticks`.
     TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None;
 }
 

@@ -8,7 +8,7 @@ use super::cases::Case;
 use super::meaning::{Field, Meaning};
 use super::{Ticks, UNTIL};
 
-/// Intended differences, as docs/reference/cron.md lists them.
+/// Intended differences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rule {
     /// Version 4 treats a day field as `*` if it lists enough values, such as `1-7` for weekdays.
