@@ -338,7 +338,7 @@ problems! {
         /// A newer agent is available.
         ///
         /// Run `kubectl rollout restart` for the workload. That updates the agent, unless `agent.update` is `Manual`.
-        /// See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// See `docs/start/install.md#4-update-the-agents`.
         UpdateAvailable: Hint, Operator, Operator, None, None;
     }
     RolledOut {
@@ -601,7 +601,7 @@ problems! {
         ///
         /// If the message names an address or a certificate, correct that in your Secret. Do not edit the operator's
         /// files. Instead, revert your last edit of the resource, or update the agents if they are too old for that
-        /// edit. See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// edit. See `docs/start/install.md#4-update-the-agents`.
         InvalidFile: Error, Pods, Agent, ClusterNotReady, None, [Blocks];
         /// A Secret that an agent needs is missing. Or it lacks a key.
         ///
@@ -644,7 +644,7 @@ problems! {
         /// when.
         ///
         /// If the agent was `OOMKilled`, raise `agent.resources.limits.memory`. See
-        /// `docs/reference/limits.md#optional-tasks` and `docs/reference/limits.md#raise-the-memory`.
+        /// `docs/reference/limits.md#if-an-agent-crashes` and `docs/reference/limits.md#raise-the-memory`.
         AgentTaskPaused: Warning, Pods, Agent, WorkAtRisk, None;
         /// A pod still leads or has an open run, although it should have ended. Its node is probably lost.
         ///
@@ -658,7 +658,7 @@ problems! {
         /// This version of the framework lacks a private interface, so a guarantee does not hold.
         ///
         /// Use a tested version of the framework, or upgrade the operator. See
-        /// `docs/reference/cabloyjs.md#tested-versions`.
+        /// `docs/reference/limits.md#versions`.
         FrameworkUnsupported: Warning, App, Leader, WorkAtRisk, None;
         /// Agents do not answer the operator. The app and its schedules run anyway.
         ///
@@ -692,7 +692,7 @@ problems! {
         /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
         /// running, but may ignore parts of the resource, and `cabloy` refuses requests while it leads.
         ///
-        /// Run the command in the message, which updates the agents. See `docs/operate/upgrade.md#4-update-the-agents`.
+        /// Run the command in the message, which updates the agents. See `docs/start/install.md#4-update-the-agents`.
         OutdatedLeader: Warning, Pods, Operator, WorkAtRisk, None;
         /// Jobs wait, and no worker has taken one for five minutes.
         ///
@@ -757,17 +757,16 @@ problems! {
         RunSlow: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick did not run, and no run has succeeded since. No pod could start the tick in time.
         ///
-        /// Run it with the command that `cabloy status` prints. See `docs/reference/runs.md#missed-ticks`.
+        /// Run it with the command that `cabloy status` prints. See `docs/guides/schedules.md#missed-ticks`.
         TicksMissed: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// A tick is due, and nothing shows that it has started.
         ///
-        /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once. See
-        /// `docs/reference/runs.md#overdue-ticks`.
+        /// Fix the cause that the message names, such as no leader, an unreachable app, or too many calls at once.
         TickOverdue: Warning, Schedules, Schedule, ScheduleNeedsAttention, None, [Symptom];
         /// The state of a schedule is ahead of the clock. The schedule shows `OVERDUE`, with "clock of Redis is or was
         /// ahead".
         ///
-        /// Correct the clock, and then run `cabloy rewind`. See `docs/reference/runs.md#clocks`.
+        /// Correct the clock, and then run `cabloy rewind`. See `docs/guides/schedules.md#clocks`.
         ClockAhead: Warning, Schedules, Schedule, ScheduleNeedsAttention, None;
         /// The workloads have no pod that could run schedules.
         ///
@@ -815,7 +814,7 @@ problems! {
         /// also names a manual run that waits for a server that the leader cannot read.
         ///
         /// If another resource guards them, use that one to see and suspend them. Otherwise compare their number with
-        /// the limits. See `docs/reference/limits.md#fixed-limits` and
+        /// the limits. See `docs/reference/limits.md#sizes` and
         /// `docs/guides/redis.md#share-the-keys-on-purpose`.
         NotWatched: Hint, Schedules, Leader, None, None;
         /// Redis has lost native schedules, or a pod with other code has deleted them. The app has added them again.
@@ -860,7 +859,7 @@ problems! {
     /// works again.
     ///
     /// Repeat them with `cabloy run NAME --failed`, or dismiss them. See
-    /// `docs/reference/runs.md#failed-or-missed-ticks`.
+    /// `docs/guides/schedules.md#failed-or-missed-ticks`.
     TicksNotRepeated in SchedulesHealthy: Hint, Schedules, Schedule, None, None;
 }
 
