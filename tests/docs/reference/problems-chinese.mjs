@@ -65,7 +65,7 @@ export const LONGER_ADVICE = {
   UpdateAvailable: '请对工作负载运行 `kubectl rollout restart`。这会更新 agent，除非 `agent.update` 是 `Manual`。',
   AwaitingRedis: '新指定的服务器没有响应，可能仍在启动。两分钟后原因会变为 `RedisTestFailed`。请启动服务器，或者改正地址。服务器响应后，修改会自动继续。',
   MoveUndecided:
-    '这次修改给 `generic` 应用的某个角色换了服务器，而它的键会留在旧服务器上。Pod 仍在使用原来的设置。请在该角色中写 `move: Copy` 来带走这些键，或者写 `move: None` 来留下它们。',
+    '这次修改给 `generic` 应用的某个角色换了服务器，而它的键会留在旧服务器上。Pod 仍在使用原来的设置。请在该角色中写 `move: Copy` 来带走这些键，或者写 `move: None` 来留下它们。对于角色 `queue`，请用 `queues.prefix` 代替 `Copy`。',
   MovingData: '`DataMoved` 变为 True 之前，请保留旧服务器和它的 Secret。',
   LostMemory: '某个锁服务器重启过或被清空，数据恢复之前它不参与投票。请等待 leader 恢复它。设置了 `appendonly yes` 的锁服务器在重启后会保留数据。',
   StateLost: '太多锁服务器同时丢失了数据。这段时间的任务可能执行了两次，请检查。锁服务器需要 `appendonly yes` 和 `appendfsync always` 才能在重启后保留数据。',

@@ -2,7 +2,7 @@
 
 use cabloy_model::{
     enums::Framework,
-    names::{BOOT_DIR, REDLOCK_ROLE},
+    names::{BOOT_DIR, QUEUE_ROLE, REDLOCK_ROLE},
     object_names::{SKIP_REDIS_TEST, role_config_map},
     redis_client::RedisClient,
     redis_edit::secret_name,
@@ -26,8 +26,13 @@ pub(super) fn rows(
     let warning = unfollowed_warning(planned, &unfollowed_roles(planned, observed));
     let hint = before.and_then(|before| test_hint(before, planned));
     let questions = key_searches(planned, observed).into_iter().map(|(old, _)| {
+        let to_take = if old.role == QUEUE_ROLE {
+            "queues.prefix"
+        } else {
+            "move: Copy"
+        };
         let text = format!(
-            "the edit waits if it has keys on {}: write move: Copy or move: None",
+            "the edit waits if it has keys on {}: write {to_take} or move: None",
             old.client.server()
         );
         (old.role, text)

@@ -199,7 +199,9 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::UpdateAvailable | Kind::OutdatedLeader => "请用 kubectl rollout restart 更新 agent。",
         Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",
         Kind::RedisTestFailed => "Pod 仍在使用原来的设置。请改正或撤销这次修改。",
-        Kind::MoveUndecided => "请在该角色中写 move: Copy 来带走键，或者写 move: None 来留下它们。",
+        Kind::MoveUndecided => {
+            "请在该角色中写 move: Copy 来带走键，或者写 move: None 来留下它们。对于角色 queue，请用 queues.prefix 代替 Copy。"
+        }
         Kind::KeyspaceShared => {
             "请让每份资源使用自己的服务器或数据库。如果两者本来就是同一个应用，请填写 app.sharedWith。"
         }

@@ -152,7 +152,8 @@ impl<'a> Edit<'a> {
             BorrowedServers::evaluate(&placements, &results, test.refused_since, observed.at);
         test.refused_since = borrowed.refused_since;
         let searches = searches(&wanted, &placements);
-        // If no agent has answered yet, as after a restart of the operator, keep `MoveUndecided`.
+        // Keep `MoveUndecided` while the old server is away, or no agent has answered yet. A server that was dead before
+        // the edit raises no question, so that an app can leave it at once.
         let asked = std::mem::take(&mut test.undecided);
         for Unverified { connection, .. } in &searches {
             let RoleConnection { role, client } = connection;

@@ -5,6 +5,7 @@
 //!
 //! Jobs always move in this way. Keys and messages do so only if there can be no switchover.
 
+mod chains;
 mod former_servers;
 mod generic;
 mod keys;
@@ -42,7 +43,7 @@ use crate::{
 /// Moves of data between Redis servers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RoleMoves {
-    /// Moves that have not ended. All moves of a role have the same target.
+    /// Moves that have not ended. All moves of a role lead to its server in the resource, some through an earlier one.
     pub open: Vec<RoleMove>,
     /// Moves that have just started or ended.
     pub notices: Vec<MoveNotice>,
@@ -131,12 +132,15 @@ pub(super) fn plan(
             .role_data
             .iter()
             .any(|data| data.role == server.role && matches!(data.data, MovedData::Jobs { .. }));
-        if has_jobs && !placements.stays(QUEUE_ROLE) {
+        // The only connection of Vona may have had its keys on another server than its jobs.
+        if has_jobs && !placements.stays(QUEUE_ROLE) && server.end != MoveEnd::NotWanted {
             return true;
         }
         !switches_role(&switchovers.state, &server.role, &server.to)
             && !placements.stays(&server.role)
     });
+
+    chains::link(&mut open, before, observed);
 
     let mut notices = std::mem::take(&mut switchovers.notices);
     if has_agents {

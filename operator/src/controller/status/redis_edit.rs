@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use cabloy_model::{object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks};
+use cabloy_model::{
+    names::QUEUE_ROLE, object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks,
+};
 use cabloy_plan::ValidatedCluster;
 use jiff::{SignedDuration, Timestamp};
 
@@ -88,16 +90,30 @@ fn question(undecided: &BTreeMap<String, String>, validated: &ValidatedCluster) 
     let mut fields = Vec::new();
     for (role, server) in undecided {
         causes.push(format!("the keys of role {role} would stay on {server}"));
-        fields.push(format!("redis.roles.{role}.move"));
+        if role != QUEUE_ROLE {
+            fields.push(format!("redis.roles.{role}.move"));
+        }
+    }
+    let mut answers = Vec::new();
+    if !fields.is_empty() {
+        let fields = fields.join(" and ");
+        answers.push(format!(
+            "write Copy in {fields} to take them along, or None to leave them"
+        ));
+    }
+    if undecided.contains_key(QUEUE_ROLE) {
+        answers.push(format!(
+            "write the start of the jobs' keys in queues.prefix to take the jobs along, such as \
+             bull for BullMQ, or None in redis.roles.{QUEUE_ROLE}.move to leave them"
+        ));
     }
     let mut message = format!(
-        "{}, so pods keep the old settings: write Copy in {} to take them along, or None to leave \
-         them",
+        "{}, so pods keep the old settings: {}",
         causes.join(", and "),
-        fields.join(" and ")
+        answers.join("; and ")
     );
     let mut queues = validated.queues.iter();
-    if queues.any(|queues| undecided.contains_key(&queues.role)) {
+    if queues.any(|queues| queues.role != QUEUE_ROLE && undecided.contains_key(&queues.role)) {
         message += ". None leaves the jobs too, unless you list role queue";
     }
     Finding::new(ProblemKind::MoveUndecided, message)

@@ -60,11 +60,11 @@ impl<'a> TestResults<'a> {
             .any(ConnectionTest::is_verified)
     }
 
-    /// Returns whether an old server answers, and is not shown to be without keys. `None` if no agent has reported.
+    /// Returns whether a search of an old server has not shown it to be empty. `None` if the server has answered no agent.
     pub(super) fn may_have_keys(&self, connection: &RoleConnection) -> Option<bool> {
-        let tests = self.tests_of_all_agents(connection);
-        let is_open = |test: &&ConnectionTest| test.is_verified() && !test.is_empty;
-        (!tests.is_empty()).then(|| tests.iter().any(is_open))
+        let mut answers = self.tests_of_all_agents(connection);
+        answers.retain(|test| test.is_verified());
+        (!answers.is_empty()).then(|| answers.iter().any(|test| !test.is_empty))
     }
 
     pub(super) fn has_all(&self, connections: &[RoleConnection]) -> bool {

@@ -6,7 +6,7 @@ use cabloy_crds::resource::redis::DataMove;
 use cabloy_model::{
     names::{BROADCAST_ROLE, QUEUE_ROLE, REDLOCK_ROLE},
     redis_client::RedisClient,
-    role_move::{FormerServer, MoveEnd, MovedData, RoleMove},
+    role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove},
 };
 
 use super::{is_database_copy, progress};
@@ -119,9 +119,12 @@ fn end_of(role_move: &RoleMove, observed: &ObservedState) -> MoveEnd {
     let progress = progress(observed, role_move);
     if role_move.unused && progress.is_none_or(|progress| progress.moved == 0) {
         MoveEnd::NeverUsed
-    } else if progress.is_some_and(|progress| progress.is_verified(&role_move.data)) {
-        MoveEnd::Verified
-    } else {
+    } else if !progress.is_some_and(|progress| progress.is_verified(&role_move.data)) {
         MoveEnd::Abandoned
+    } else if role_move.ownership == Ownership::Guessed {
+        // A search for the queues of BullMQ shows nothing about those of another library.
+        MoveEnd::NotWanted
+    } else {
+        MoveEnd::Verified
     }
 }

@@ -231,21 +231,30 @@ pub(crate) fn undecided_keys(
         client.written.is_none() && !contents.is_cache()
     };
 
+    let of_clients = without_prefix()
+        .filter(is_undecided)
+        .map(|client| (&client.role, &client.to, &client.sources));
+    // Without `queues.prefix`, a move finds only the jobs of BullMQ. Those of RQ or Sidekiq are keys like all others.
+    let routes = placements.jobs_and_messages();
+    let of_queues = routes
+        .iter()
+        .filter(|route| route.data.ownership == Ownership::Guessed)
+        .map(|route| (&route.data.role, &route.to, &route.sources));
+
     let mut searches = Vec::new();
-    for client in without_prefix().filter(is_undecided) {
-        let to = client.to.server();
-        for used in client.sources.iter().filter(|used| used.was_ready) {
+    for (role, to, sources) in of_clients.chain(of_queues) {
+        let to = to.server();
+        for used in sources.iter().filter(|used| used.was_ready) {
             let from = used.client.server();
             let is_copied = without_prefix()
                 .any(|other| other.is_copied && other.to.server() == to && other.comes_from(&from));
             if from == to || is_copied {
                 continue;
             }
-            let mut other_prefixes =
-                keys.other_prefixes(&client.role, &[String::new()], &from, &to);
+            let mut other_prefixes = keys.other_prefixes(role, &[String::new()], &from, &to);
             other_prefixes.retain(|prefix| !prefix.is_empty());
             let connection = RoleConnection {
-                role: client.role.clone(),
+                role: role.clone(),
                 client: used.client.clone(),
             };
             searches.push((connection, KeySearch { other_prefixes }));

@@ -1,6 +1,6 @@
 //! Describes the start and the end of a move, for Events.
 
-use cabloy_model::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_model::role_move::{MoveDetails, MovedData, Ownership, RoleMove, RoleMoveProgress};
 
 use crate::redis_edit::move_notice::MoveNotice;
 
@@ -65,7 +65,9 @@ pub(in crate::redis_edit) fn end_notice(
         progress.moved
     );
     let details = progress.details.clone().unwrap_or_default();
-    if matches!(role_move.data, MovedData::Jobs { .. }) {
+    if role_move.ownership == Ownership::Guessed {
+        note += "; without queues.prefix, jobs of other libraries than BullMQ stay";
+    } else if matches!(role_move.data, MovedData::Jobs { .. }) {
         note += &other_jobs(&details);
     }
     let warning = details.warning.or_else(|| {

@@ -314,6 +314,76 @@ fn a_question_outlasts_the_silence_of_the_agents_and_ends_with_its_answer() {
 }
 
 #[test]
+fn a_question_outlasts_an_outage_of_the_old_server_and_ends_when_that_is_empty() {
+    let mut world = app(&json!({ "host": "a" }));
+    let redis = json!({ "host": "b" });
+    for (found, expected) in [
+        (Found::Keys, &["default"][..]),
+        (Found::Silence, &["default"]),
+        (Found::Nothing, &[]),
+    ] {
+        assert_eq!(world.edit_and_search(&redis, found), expected, "{found:?}");
+    }
+}
+
+#[test]
+fn role_queue_without_a_prefix_asks_about_its_keys_and_never_counts_as_verified() {
+    let with = |queue: Value| json!({ "host": "a", "roles": { "queue": queue } });
+    for (queue, found, expected) in [
+        (json!({ "host": "b" }), Found::Keys, &["queue"][..]),
+        (json!({ "host": "b", "move": "None" }), Found::Keys, &[]),
+        (json!({ "host": "b" }), Found::Nothing, &[]),
+        (json!({ "host": "b" }), Found::Silence, &[]),
+    ] {
+        let spec = json!({ "app": { "framework": "generic" }, "redis": with(json!({})) });
+        let mut world = World::running(&spec);
+        world.tests_edits = true;
+        world.reconcile();
+        let redis = with(queue);
+        assert_eq!(world.edit_and_search(&redis, found), expected, "{redis}");
+        if expected.is_empty() {
+            world.roll();
+            world.reconcile();
+            world.report();
+            world.reconcile();
+            let ends: Vec<_> = world.planned.former.iter().map(|left| left.end).collect();
+            assert_eq!(ends, [MoveEnd::NotWanted], "{redis}");
+        }
+    }
+}
+
+#[test]
+fn a_second_edit_passes_the_keys_on_until_the_server_in_between_is_given_up() {
+    let with =
+        |host| json!({ "host": "a", "roles": { "tags": { "host": host, "keyPrefix": "t:" } } });
+    let mut world = app(&with("a"));
+    world.edit_field("/redis", with("b"));
+    world.roll();
+    world.edit_field("/redis", with("c"));
+    world.roll();
+    world.reconcile();
+    assert_eq!(world.moves("tags"), ["a b", "b c rolling"]);
+
+    let open = &world.planned.open;
+    world.abandoned = [("tags".to_owned(), open[1].id)].into();
+    world.reconcile();
+    assert_eq!(world.moves("tags"), ["a c"]);
+}
+
+#[test]
+fn a_return_to_the_start_of_unfinished_copies_goes_back_along_them() {
+    let with =
+        |host| json!({ "host": "a", "roles": { "tags": { "host": host, "keyPrefix": "t:" } } });
+    let mut world = app(&with("a"));
+    for host in ["b", "c", "a"] {
+        world.edit_field("/redis", with(host));
+        world.roll();
+    }
+    world.reconcile();
+    assert_eq!(world.moves("tags"), ["b a rolling", "c b"]);
+}
+
+#[test]
 fn a_shared_database_is_copied_once_and_listed_with_the_other_moves() {
     let copy = json!({ "move": "Copy" });
     let roles = json!({ "carts": copy, "session": copy, "tags": { "keyPrefix": "tag:" } });

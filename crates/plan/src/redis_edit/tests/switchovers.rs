@@ -468,3 +468,12 @@ fn the_app_gets_the_secret_of_the_server_that_it_borrows() {
     let password = world.open().from.client.password.as_ref().unwrap();
     assert_eq!(password.file, "/etc/cabloy/former-secrets/a/password");
 }
+
+#[test]
+fn roles_of_vona_that_return_to_one_connection_leave_no_data_behind() {
+    let redis = json!({ "host": "a", "roles": { "queue": { "host": "q" } } });
+    let mut world = World::running(&json!({ "app": { "framework": "vona" }, "redis": redis }));
+    world.edit_field("/redis", json!({ "host": "b" }));
+    assert_eq!(world.moves("default"), ["q b rolling"]);
+    assert_eq!(world.planned.former, []);
+}

@@ -58,6 +58,8 @@ const REDIS_LOAD: &[Kind] = &[Kind::RedisFull, Kind::RedisBusy, Kind::RedisCrowd
 const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::MoveUndecided], GENERIC, "redis.roles.session.move", "Copy"),
     (&[Kind::MoveUndecided], GENERIC, "redis.roles.session.move", "None"),
+    (&[Kind::MoveUndecided], GENERIC, "redis.roles.queue", "{move: None}"),
+    (&[Kind::MoveUndecided], GENERIC, "queues.prefix", "rq"),
     (&[Kind::WorkloadNotFound], ALL, "workloads[].name", "shop-web"),
     (&[Kind::AlreadyClaimed], ALL, "workloads", "[{name: other}]"),
     (&[Kind::ContainerNotGated], ALL, "workloads", "[{name: web}, {name: worker}]"),
