@@ -24,6 +24,7 @@ use tracing::Instrument as _;
 
 use super::Roles;
 use super::foreign_keys::{self, Arrival};
+use super::moves::objection_to_sharing;
 use super::transfer::AGENT_INFIX;
 use super::transfer::checks::write_marker;
 use super::transfer::queue_keys::has_other_keys;
@@ -352,21 +353,30 @@ async fn verify_keys(
             if let Some(key) = arrival.preview(&to).await?
                 && !is_exempt(&arrival, keys, &to, loaded).await?
             {
-                return Ok(Some(key));
+                return Ok(Some(message![
+                    "it ",
+                    foreign_keys::describe(&key),
+                    "; to use them without a copy, write move: None for the role"
+                ]));
+            }
+            // A dead old server is no reason to stay on it.
+            if keys.prefix.is_empty()
+                && let Some(master) = old_server(keys, loaded)
+                && let Ok(from) = OpenServer::connect_to_read(master).await
+                && let Some(reason) =
+                    objection_to_sharing((&from, &to), &keys.other_prefixes).await?
+            {
+                return Ok(Some(message![
+                    "{reason}; give the role a database of its own, or delete such keys on both \
+                     servers"
+                ]));
             }
         }
         Ok(None)
     };
     let (reason, message) = match found.await {
         Ok(None) => return Ok(()),
-        Ok(Some(key)) => (
-            ProblemKind::KeyspaceShared,
-            message![
-                "it ",
-                foreign_keys::describe(&key),
-                "; to use them without a copy, write move: None for the role"
-            ],
-        ),
+        Ok(Some(message)) => (ProblemKind::KeyspaceShared, message),
         Err(Error::NoConnection(_, error)) => return Err(problem(&error, None)),
         Err(error) => (ProblemKind::UnexpectedAnswer, error.to_string().into()),
     };
@@ -377,6 +387,12 @@ async fn verify_keys(
     })
 }
 
+fn old_server(keys: &IncomingKeys, loaded: &LoadedConfig) -> Option<Server> {
+    let old = loaded.app_redis.server(&keys.from, "");
+    old.map_err(|problem| problem.message.to_string())
+        .or_log("read the credentials of an old server")
+}
+
 /// Returns whether the old server is dead, or shows that the keys on the new one are ours.
 async fn is_exempt(
     arrival: &Arrival<'_>,
@@ -384,9 +400,7 @@ async fn is_exempt(
     to: &OpenServer,
     loaded: &LoadedConfig,
 ) -> Result<bool, Error> {
-    let old = loaded.app_redis.server(&keys.from, "");
-    let old = old.map_err(|problem| problem.message.to_string());
-    let Some(master) = old.or_log("read the credentials of an old server") else {
+    let Some(master) = old_server(keys, loaded) else {
         return Ok(false);
     };
     let from = match connect_to_read(&master).await {

@@ -8,7 +8,8 @@
 //!
 //! * [`jobs`] moves jobs of `BullMQ`, which [`queues`] finds. [`keys`] copies keys, and [`big_keys`] those that need
 //!   several commands. [`messages`] relays messages between the servers.
-//! * [`outdated_keys`] finds the keys that the app has left on a server to which it returns.
+//! * [`records`] show on which server the app has changed a key. [`left_keys`] lists those that it leaves on a server,
+//!   and [`outdated_keys`] replaces them when it returns.
 //! * [`ownership`] examines the servers before a move, and [`audit`] the old one after it.
 //! * [`lease`] shares the progress with other agents.
 //! * [`replicas`] waits until replicas confirm the writes. [`wait_reason`] logs why a move waits.
@@ -19,21 +20,24 @@ mod digests;
 mod jobs;
 mod keys;
 mod lease;
+mod left_keys;
 mod messages;
 mod outdated_keys;
 mod ownership;
 mod progress;
 mod queues;
+mod records;
 mod replicas;
 mod wait_reason;
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::redis_client::RedisClient;
-use cabloy_model::role_move::{MoveDetails, MovedData, RoleMove, RoleMoveProgress};
+use cabloy_model::role_move::{Doubt, MoveDetails, MovedData, RoleMove, RoleMoveProgress};
 use cabloy_model::switchover::{DEAD_AFTER, refusal_timeout};
 use cabloy_redlock::ErrorKind;
 use jiff::{SignedDuration, Timestamp};
@@ -52,6 +56,7 @@ use crate::redis::Server;
 use crate::redis::error::problem_kind;
 use crate::redis::role_connections::RoleConnections;
 use audit::Audit;
+pub(crate) use outdated_keys::objection_to_sharing;
 pub(crate) use progress::ProgressBoard;
 
 /// Maximum pause between two rounds of a move.
@@ -111,6 +116,8 @@ struct Mover {
     pace: (Instant, u64),
     /// Whether the last audit found something on the old server, and nothing has moved since.
     has_findings: bool,
+    /// Keys of a database that the last audit has found without a copy.
+    uncopied_keys: Option<BTreeSet<Vec<u8>>>,
     /// Prefixes of the caches that this agent has yet to empty.
     caches: Vec<String>,
     /// Whether the old server is a replica, which takes no marker.
@@ -138,6 +145,7 @@ impl Mover {
             details: MoveDetails::default(),
             pace: (Instant::now(), 0),
             has_findings: false,
+            uncopied_keys: None,
             is_old_server_read_only: false,
             watched_since: None,
             wait_reason: None,
@@ -224,7 +232,7 @@ impl Mover {
                 let arrival = Arrival::of_move(&self.spec, &loaded.file);
                 arrival.allow_return(&from).await;
             }
-            self.finish(&to).await?;
+            self.finish(&from, &to).await?;
             tracing::info!(
                 role,
                 id,
@@ -301,28 +309,35 @@ impl Mover {
         }
         // People read `left` as a number of jobs, so unknown keys are not added to jobs. Without jobs they do count,
         // because the operator takes 0 to mean that the old server has no data. A move of keys finds only unknown keys.
-        let jobs = audit.running.count + audit.unfinished.count;
-        self.progress.left = if jobs > 0 { jobs } else { audit.unknown.count };
+        let jobs = audit.running.count() + audit.unfinished.count();
+        self.progress.left = if jobs > 0 {
+            jobs
+        } else {
+            audit.unknown.count()
+        };
         // The next round may still move what an audit finds, such as a job that has just stalled.
         let is_first_finding = !self.has_findings;
         self.has_findings = true;
-        if is_first_finding || audit.running.count > 0 {
+        if is_first_finding || audit.running.count() > 0 {
             return Ok(Round::Idle);
         }
 
-        let (what, keys) = match audit.unfinished.text() {
-            Some(keys) => (
-                "unfinished jobs that are in no list of their queue, or whose parent is in none",
-                keys,
-            ),
-            None => (
-                "keys that the move does not know",
-                audit.unknown.text().unwrap_or_default(),
-            ),
-        };
-        Err(Error::CheckFailed(format!(
-            "{from} has {what}: {keys}; copy them yourself if you need them, and delete them there"
-        )))
+        if let Some(keys) = audit.unfinished.text() {
+            return Err(Error::CheckFailed(format!(
+                "{from} has unfinished jobs that are in no list of their queue, or whose parent is \
+                 in none: {keys}; copy them yourself if you need them, and delete them there"
+            )));
+        }
+        let keys = audit.unknown.text().unwrap_or_default();
+        Err(if matches!(self.spec.data, MovedData::Jobs { .. }) {
+            let reason = format!("{from} still has keys that belong to no job: {keys}");
+            Error::OwnershipUnclear(Doubt::OtherKeys, reason)
+        } else {
+            Error::CheckFailed(format!(
+                "{from} has keys without a copy: {keys}; copy them yourself if you need them, and \
+                 delete them there"
+            ))
+        })
     }
 
     /// After the last round, names the queues that stay, and removes the marker key from the new server. If both servers
@@ -469,12 +484,7 @@ impl Mover {
     fn warn(&mut self, warning: Option<String>) {
         if warning.is_some() && self.details.warning.is_none() {
             let RoleMove { role, id, .. } = &self.spec;
-            tracing::warn!(
-                role,
-                id,
-                warning,
-                "moves the data of a role without a check"
-            );
+            tracing::warn!(role, id, warning, "moves the data of a role with a warning");
             self.details.warning = warning;
         }
     }
@@ -490,9 +500,18 @@ impl Mover {
         self.board.publish(self.report());
     }
 
-    /// Returns a key of this move. It begins like the keys of the app, to which an access control list may be limited.
+    /// Returns a key of this move.
     fn key(&self, name: &str) -> String {
-        let prefix = match &self.spec.data {
+        self.key_of_move(self.spec.id, name)
+    }
+
+    fn key_of_move(&self, id: u64, name: &str) -> String {
+        format!("{}{AGENT_INFIX}move:{id}:{name}", self.key_start())
+    }
+
+    /// Returns the start of the app's keys. Those of the move have it too, because an access control list may demand it.
+    fn key_start(&self) -> String {
+        match &self.spec.data {
             MovedData::Jobs { prefix } => format!("{prefix}:"),
             MovedData::Keys { patterns } => {
                 let first = patterns.first().or(self.spec.emptied.first());
@@ -504,7 +523,6 @@ impl Mover {
                     .to_owned()
             }
             MovedData::Messages { channel } => channel.clone(),
-        };
-        format!("{prefix}{AGENT_INFIX}move:{}:{name}", self.spec.id)
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! What moves and switchovers both need to transfer data between two Redis servers.
 //!
-//! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand.
+//! * [`server`] sends commands to one of the servers, and [`checks`] examines it beforehand. A copy leaves it
+//!   a [`reserve`] of memory.
 //! * [`keys`] lists keys. [`big_keys`] reads those that need several commands. `value.lua` reads and writes the others.
 //! * [`pieces`] keeps each reply small. [`streams`] and [`dumps`] copy the types that have no plain elements.
 //! * [`lineage_marker`] shows whether the keys on a server are outdated. [`queue_keys`] finds queues of any prefix.
@@ -12,6 +13,7 @@ pub(super) mod keys;
 pub(super) mod lineage_marker;
 mod pieces;
 pub(super) mod queue_keys;
+pub(super) mod reserve;
 pub(super) mod server;
 mod streams;
 pub(super) mod wait_reason;

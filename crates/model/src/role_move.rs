@@ -257,6 +257,8 @@ pub enum Doubt {
     SharedOldServer,
     /// Another installation uses the same keys on the new server, or keys there lack our marker.
     SharedNewServer,
+    /// All jobs have moved, and their prefix has other keys, such as those of a plugin. A confirmation moves them.
+    OtherKeys,
     /// A later release has reported it.
     #[serde(other)]
     Unknown,

@@ -10,10 +10,12 @@ use cabloy_model::names::DEFAULT_CONNECTION;
 use cabloy_model::role_move::MovedData;
 
 use super::Mover;
+use super::queues::PASSED_ON;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
 use crate::redis::side_by_side;
 use crate::roles::transfer::AGENT_INFIX;
+use crate::roles::transfer::keys::printable;
 use crate::roles::transfer::queue_keys::OpenQueues;
 use crate::roles::transfer::server::{Error, OpenServer, command};
 
@@ -23,15 +25,13 @@ const MAX_FINDINGS: u64 = 1_000;
 /// Maximum number of keys that a message names.
 const MAX_EXAMPLES: usize = 3;
 
-/// Maximum number of characters of such a key.
-const MAX_KEY_LENGTH: usize = 100;
-
 /// Keys of a queue that hold no work, with their types. A name that ends with a colon is a prefix. The jobs in
 /// `delayed` are classified by their own keys.
-const BOOKKEEPING: [(&str, &str); 16] = [
+const BOOKKEEPING: [(&str, &str); 18] = [
     ("id", "string"),
     ("pc", "string"),
     ("meta", "hash"),
+    ("meta-paused", "string"),
     ("events", "stream"),
     ("delay", "stream"),
     ("marker", "zset"),
@@ -42,6 +42,7 @@ const BOOKKEEPING: [(&str, &str); 16] = [
     ("limiter", "string"),
     ("limiter:", "string"),
     ("limiter:", "hash"),
+    ("limiter:", "set"),
     ("metrics:", "hash"),
     ("metrics:", "list"),
     ("de:", "string"),
@@ -74,26 +75,25 @@ enum KeyClass {
 /// Keys of one class.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
-    pub(super) count: u64,
-    examples: Vec<String>,
+    pub(super) names: Vec<Vec<u8>>,
 }
 
 impl Keys {
     fn add(&mut self, key: &[u8]) {
-        self.count += 1;
-        if self.examples.len() < MAX_EXAMPLES {
-            let name = String::from_utf8_lossy(key);
-            self.examples
-                .push(name.chars().take(MAX_KEY_LENGTH).collect());
-        }
+        self.names.push(key.to_vec());
+    }
+
+    pub(super) fn count(&self) -> u64 {
+        self.names.len() as u64
     }
 
     /// Returns the keys for a message, such as `5, such as a, b, c`. `None` if there are none.
     pub(super) fn text(&self) -> Option<String> {
-        let examples = self.examples.join(", ");
-        match self.count {
+        let first = self.names.iter().take(MAX_EXAMPLES);
+        let examples = Vec::from_iter(first.map(|key| printable(key))).join(", ");
+        match self.count() {
             0 => None,
-            count if count == self.examples.len() as u64 => Some(examples),
+            _ if self.names.len() <= MAX_EXAMPLES => Some(examples),
             MAX_FINDINGS.. => Some(format!("{MAX_FINDINGS} or more, such as {examples}")),
             count => Some(format!("{count}, such as {examples}")),
         }
@@ -115,7 +115,7 @@ pub(super) struct Audit {
 impl Audit {
     /// Returns the number of keys that keep the move open.
     pub(super) fn blocking_keys(&self) -> u64 {
-        self.running.count + self.unfinished.count + self.unknown.count
+        self.running.count() + self.unfinished.count() + self.unknown.count()
     }
 
     fn add(&mut self, key: &[u8], class: KeyClass) {
@@ -138,8 +138,7 @@ impl Audit {
 pub(super) enum Subject<'a> {
     /// Start of the queues' keys, and their version.
     Jobs(&'a str, BullMqVersion),
-    /// New server, and its hash of the copied keys.
-    Copies(&'a OpenServer, &'a str),
+    Copies,
 }
 
 impl Mover {
@@ -167,10 +166,11 @@ impl Mover {
     /// Classifies each key that matches one of the patterns.
     pub(super) async fn audit(
         &mut self,
-        from: &OpenServer,
+        (from, to): (&OpenServer, &OpenServer),
         patterns: &[String],
         subject: Subject<'_>,
     ) -> Result<Audit, Error> {
+        let records = self.key("copied");
         let mut audit = Audit::default();
         for pattern in patterns {
             let mut scan = Scan::default();
@@ -179,10 +179,13 @@ impl Mover {
                 self.renew_lease().await?;
                 let mut keys;
                 (keys, is_last) = from.scan(&mut scan, pattern).await?;
-                if matches!(subject, Subject::Copies(..)) {
+                if matches!(subject, Subject::Copies) {
                     keys = self.keys_to_copy(from, keys).await?;
                 }
-                let steps = side_by_side::run(keys.iter().map(|key| classify(from, subject, key)));
+                let steps = side_by_side::run(
+                    keys.iter()
+                        .map(|key| classify((from, to), subject, &records, key)),
+                );
                 let classes = self.collect_with_lease(steps).await?;
                 for (key, class) in keys.iter().zip(classes) {
                     audit.add(key, class);
@@ -193,23 +196,21 @@ impl Mover {
     }
 }
 
-async fn classify(from: &OpenServer, subject: Subject<'_>, key: &[u8]) -> Result<KeyClass, Error> {
-    match subject {
-        Subject::Jobs(root, version) => classify_queue_key(from, root, version, key).await,
-        Subject::Copies(to, copied) => classify_copied_key(from, to, copied, key).await,
-    }
-}
-
-async fn classify_copied_key(
-    from: &OpenServer,
-    to: &OpenServer,
-    copied: &str,
+/// `records` is the hash on the new server that has each copied key.
+async fn classify(
+    (from, to): (&OpenServer, &OpenServer),
+    subject: Subject<'_>,
+    records: &str,
     key: &[u8],
 ) -> Result<KeyClass, Error> {
-    let exists = command("EXISTS", key);
-    let is_ignorable = to.query(command("HEXISTS", copied).arg(key)).await?
-        || to.query(&exists).await?
-        || !from.query::<bool>(&exists).await?;
+    if let Subject::Jobs(root, version) = subject {
+        let class = classify_queue_key(from, root, version, key).await?;
+        if !matches!(class, KeyClass::Unknown) {
+            return Ok(class);
+        }
+    }
+    let is_ignorable = to.query(&command("HEXISTS", (records, key))).await?
+        || !from.query::<bool>(&command("EXISTS", key)).await?;
     Ok(if is_ignorable {
         KeyClass::Ignorable
     } else {
@@ -255,7 +256,9 @@ async fn classify_queue_key(
             return Ok(class);
         }
     }
-    if is_left_by_worker(server, key, &key_type).await? {
+    // The relay of `BullMQ` has no queue, and the note of an earlier move may outlast its queue.
+    let has_no_queue = rest.starts_with(":relay:") || rest.ends_with(PASSED_ON);
+    if has_no_queue || is_left_by_worker(server, key, &key_type).await? {
         return Ok(KeyClass::Ignorable);
     }
     Ok(KeyClass::Unknown)

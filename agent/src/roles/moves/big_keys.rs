@@ -1,13 +1,122 @@
 //! Copies keys that are too big for one command. That takes long, so the mover renews its lease meanwhile.
 
+use cabloy_model::role_move::MovedData;
 use sha2::{Digest as _, Sha256};
 
 use super::Mover;
 use super::queues::Fields;
+use super::records::script_with_records;
 use crate::roles::transfer::big_keys::{COPY_TTL_MS, Reader};
+use crate::roles::transfer::keys::printable;
+use crate::roles::transfer::reserve::Reserve;
 use crate::roles::transfer::server::{Error, OpenServer, command};
+use crate::roles::transfer::{RETENTION, millis};
+
+/// Does `needs_value` for the second key. The arguments are the time to keep the records, the original's time to live,
+/// its digest, and that of the copy if there is one.
+const NEEDS_VALUE: &str = "local key = KEYS[2]
+local is_needed = needs_value(key, tonumber(ARGV[2]), ARGV[3], ARGV[4], read_record(key))
+redis.call('PEXPIRE', records, ARGV[1])
+return is_needed and 1 or 0";
+
+/// Replaces the second key by the third, and records it. The arguments begin as those of [`NEEDS_VALUE`], and the last
+/// one is the number that a first copy adds to the moved keys.
+const REPLACE: &str = "local key, new, state, ttl = KEYS[2], KEYS[3], KEYS[4], tonumber(ARGV[2])
+local count = read_record(key) and 0 or ARGV[4]
+write_record(key, ARGV[3], ttl)
+redis.call('PEXPIRE', records, ARGV[1])
+redis.call('UNLINK', key) redis.call('RENAME', new, key) set_ttl(key, ttl)
+return redis.call('HINCRBY', state, 'moved', count)";
+
+/// Result for one key that is too big for a script.
+pub(super) enum BigCopy {
+    UpToDate,
+    /// The new server has reached its reserve, and has no copy yet.
+    LacksMemory,
+    /// The text names the key and the cause.
+    Impossible(String),
+}
 
 impl Mover {
+    /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers.
+    pub(super) async fn copy_big(
+        &mut self,
+        (from, to): (&OpenServer, &OpenServer),
+        key: &[u8],
+        reserve: Reserve,
+    ) -> Result<BigCopy, Error> {
+        let read = command("HGET", (self.key("copied"), key));
+        let record: Option<String> = to.query(&read).await?;
+        if record.is_none() && reserve.is_reached(to).await? {
+            return Ok(BigCopy::LacksMemory);
+        }
+        let recorded = record.as_deref().and_then(|text| text.split(' ').next());
+        let new = self.key(&format!("piece:{}", self.pod.process));
+        let result = self.update_big((from, to), key, recorded, &new).await;
+        let removed = to.query::<()>(&command("UNLINK", new)).await;
+        let outcome = match result {
+            Ok(()) => BigCopy::UpToDate,
+            Err(error) => match error.why_uncopyable() {
+                Some(reason) => BigCopy::Impossible(format!(
+                    "{} has a key that cannot be copied: {} ({reason}); remove the cause, or copy \
+                     the key yourself if you need it, and delete it there",
+                    from.address(),
+                    printable(key)
+                )),
+                None => return Err(error),
+            },
+        };
+        removed?;
+        Ok(outcome)
+    }
+
+    /// `recorded` is the digest in the key's record, and `new` takes the unfinished copy.
+    async fn update_big(
+        &mut self,
+        (from, to): (&OpenServer, &OpenServer),
+        key: &[u8],
+        recorded: Option<&str>,
+        new: &str,
+    ) -> Result<(), Error> {
+        let Some(original) = self.digest(from, key).await? else {
+            return Ok(());
+        };
+        let copy = self.digest(to, key).await?;
+        let has_changed_on_both = recorded != Some(original.as_str())
+            && copy
+                .as_deref()
+                .is_some_and(|copy| copy != original && Some(copy) != recorded);
+        if has_changed_on_both && from.query::<String>(&command("TYPE", key)).await? == "stream" {
+            // A newer value replaces an older one, but newer entries do not replace those on the old server.
+            let reason = "this stream has changed on both servers".to_owned();
+            return Err(Error::Uncopyable(reason));
+        }
+
+        let (records, state) = (self.key("copied"), self.key("state"));
+        let ttl: i64 = from.query(&command("PTTL", key)).await?;
+        let mut compare = script_with_records(NEEDS_VALUE, &[records.as_bytes(), key]);
+        compare.arg((millis(RETENTION), ttl, &original)).arg(&copy);
+        if !to.query::<bool>(&compare).await? {
+            return Ok(());
+        }
+
+        self.copy_in_pieces((from, key), (to, new.as_bytes()))
+            .await?;
+        // The app may have changed the original or the copy in the meantime.
+        let digest = self.digest(to, new.as_bytes()).await?;
+        if digest.is_some() && self.digest(to, key).await? == copy {
+            let ttl: i64 = from.query(&command("PTTL", key)).await?;
+            let keys = [records.as_bytes(), key, new.as_bytes(), state.as_bytes()];
+            let mut replace = script_with_records(REPLACE, &keys);
+            // A move of jobs counts only jobs.
+            let count = u8::from(matches!(self.spec.data, MovedData::Keys { .. }));
+            replace.arg((millis(RETENTION), ttl, digest, count));
+            let moved = to.query(&replace).await?;
+            self.record_moved(moved);
+        }
+        Ok(())
+    }
+
     /// Copies a key to `copy` on the server `to`, where it expires unless the caller renames it. Returns whether the
     /// copy has as many elements as the key has now.
     pub(super) async fn copy_in_pieces(
@@ -20,6 +129,12 @@ impl Mover {
             return Ok(true);
         };
         while reader.copy_piece(to, copy).await? {
+            if reader.has_lost_ttl {
+                return Err(Error::Uncopyable(format!(
+                    "its fields expire, which needs Redis 7.4 and +hpexpire on {}",
+                    to.address()
+                )));
+            }
             self.renew_lease().await?;
         }
         Ok(from.query::<u64>(&reader.size(key)).await?

@@ -1,24 +1,28 @@
 -- Writes copies of another server's keys, unless the app has changed them here. Returns how many keys the move has
--- copied so far, and the keys that are too big for a script.
---   KEYS  the copied keys with the digests of their values, state of the move
---   ARGV  time to keep the first of them in ms, and the keys with their results of read.lua
-local copied, now, new, big = KEYS[1], clock(), 0, {}
+-- copied so far, the keys that are too big for a script, and whether a key waits for free memory.
+--   KEYS  the records of records.lua, state of the move
+--   ARGV  time to keep the records in ms, 1 if there is room for further keys, and the keys with their results of read.lua
+local has_room, new, big, waits = ARGV[2] == '1', 0, {}, 0
 
 local function copy(key, value, ttl, value_here, ttls)
-  local last = string.match(redis.call('HGET', copied, key) or '', '^%S+')
+  local last, expiry = read_record(key)
   local there, here = digest(value), value_here and digest(value_here)
-  -- If the app has deleted the last copy, only a newer value comes back.
-  if here ~= there and not has_digest(value, last) and (not here or has_digest(value_here, last)) then
-    write(key, value)
-    expire_fields(key, ttls)
-    here = there
-    new = new + (last and 0 or 1)
+  if last ~= there and last ~= here then
+    -- The record may have an earlier form of the digest.
+    last = has_digest(value, last) and there or (here and has_digest(value_here, last) and here) or last
   end
-  if here == there then
-    if ttl > redis.call('PTTL', key) then
-      redis.call('PEXPIRE', key, ttl)
+  if needs_value(key, ttl, there, here, last, expiry) then
+    write(key, value)
+    if expire_fields(key, ttls) then
+      set_ttl(key, ttl)
+      write_record(key, there, ttl)
+      new = new + (last and 0 or 1)
+    else
+      -- The agent tries it again as a big key, and names it.
+      redis.call('UNLINK', key)
+      redis.call('HDEL', records, key)
+      table.insert(big, key)
     end
-    redis.call('HSET', copied, key, there .. ' ' .. string.format('%.0f', ttl > 0 and now + ttl or 0))
   end
 end
 
@@ -26,11 +30,13 @@ end
 redis.call('HINCRBY', KEYS[2], 'moved', 0)
 -- The keys here may be much bigger than their originals.
 local spent = 0
-for i = 2, #ARGV, 2 do
+for i = 3, #ARGV, 2 do
   local key = ARGV[i]
   local is_left_out = ARGV[i + 1] == '' or spent >= BUDGET
   local here = not is_left_out and read(key) or nil
-  if is_left_out or (here and not here[2]) then
+  if not has_room and not read_record(key) then
+    waits = 1
+  elseif is_left_out or (here and not here[2]) then
     table.insert(big, key)
   else
     spent = spent + (here and cost(here) or 0)
@@ -38,5 +44,5 @@ for i = 2, #ARGV, 2 do
     copy(key, value, ttl, here, ttls)
   end
 end
-redis.call('PEXPIRE', copied, ARGV[1])
-return {redis.call('HINCRBY', KEYS[2], 'moved', new), big}
+redis.call('PEXPIRE', records, ARGV[1])
+return {redis.call('HINCRBY', KEYS[2], 'moved', new), big, waits}

@@ -45,6 +45,18 @@ impl Mover {
         }
         Ok(Some(digest.finish()))
     }
+
+    /// Does [`Self::digest`], and also returns `None` for a key that no move can read.
+    pub(super) async fn digest_if_readable(
+        &mut self,
+        server: &OpenServer,
+        key: &[u8],
+    ) -> Result<Option<String>, Error> {
+        match self.digest(server, key).await {
+            Err(error) if error.why_uncopyable().is_some() => Ok(None),
+            digest => digest,
+        }
+    }
 }
 
 /// Digest of the entries so far. An entry is an element, or a field with its value.

@@ -9,15 +9,18 @@ mod duplicate_ids;
 
 use cabloy_model::enums::Framework;
 use cabloy_model::redis_client::RedisClient;
+use cabloy_model::role_move::Ownership;
 use tokio::time::Instant;
 
-use super::audit::Subject;
-use super::big_keys::comparison_key;
+use super::audit::{Audit, Subject};
+use super::big_keys::{BigCopy, comparison_key};
 use super::ownership::OwnershipCheck;
 use super::queues::{Fields, Queue, Queues, STATES};
 use super::{Mover, POLL_INTERVAL, Round};
 use crate::bullmq::scan::escape;
 use crate::roles::transfer::checks::{Capacity, check_commands, check_receiver, write_marker};
+use crate::roles::transfer::keys::is_agents;
+use crate::roles::transfer::reserve::Reserve;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{AGENT_INFIX, millis};
 
@@ -99,7 +102,8 @@ impl Mover {
             needed = self.needed_memory(&from, &route.queues, &queues).await?;
         }
         self.warn(capacity.check(needed)?);
-        self.prepare(&to, &mut route.queues, &queues).await?;
+        self.prepare((&from, &to), &mut route.queues, &queues)
+            .await?;
         // Jobs move only when no pod uses the old server any more.
         if is_rolling {
             return Ok(Round::Idle);
@@ -110,13 +114,61 @@ impl Mover {
 
         let Queues { root, version, .. } = &route.queues;
         let subject = Subject::Jobs(root, *version);
-        let mut audit = self.audit(&from, &[escape(root) + "*"], subject).await?;
+        let mut audit = self
+            .audit((&from, &to), &[escape(root) + "*"], subject)
+            .await?;
         route
             .queues
             .finder
             .extend(std::mem::take(&mut audit.queues));
+        if self.move_other_keys((&from, &to), &audit).await? {
+            return Ok(Round::Moved);
+        }
         let round = self.conclude(&audit, &from)?;
         self.end_round(&from, &to, round).await
+    }
+
+    /// After the last job, moves the keys that a plugin or another library keeps under the queues' prefix, if a person
+    /// has confirmed the move. Returns whether it has moved any.
+    async fn move_other_keys(
+        &mut self,
+        (from, to): (&OpenServer, &OpenServer),
+        audit: &Audit,
+    ) -> Result<bool, Error> {
+        let has_jobs = audit.blocking_keys() > audit.unknown.count();
+        if self.spec.ownership != Ownership::Confirmed || has_jobs || audit.unknown.count() == 0 {
+            return Ok(false);
+        }
+        let mut copied = Vec::new();
+        let mut uncopyable = None;
+        for key in audit.unknown.names.iter().filter(|key| !is_agents(key)) {
+            self.renew_lease().await?;
+            // Such a key may hold work, so the one on the new server does not stand for a different one.
+            if to.query(&command("EXISTS", key)).await? {
+                let here = self.digest_if_readable(to, key).await?;
+                if here.is_none() || here != self.digest_if_readable(from, key).await? {
+                    continue;
+                }
+            }
+            match self.copy_big((from, to), key, Reserve(None)).await? {
+                BigCopy::UpToDate => copied.push(key),
+                BigCopy::LacksMemory => {}
+                BigCopy::Impossible(text) => _ = uncopyable.get_or_insert(text),
+            }
+        }
+        // Such a key may hold work, which would run again if the app returned to the old server.
+        let warning = Capacity::read(to).await?.await_replicas(to).await?;
+        self.warn(warning);
+        for key in &copied {
+            self.renew_lease().await?;
+            if to
+                .query(&command("HEXISTS", (self.key("copied"), key)))
+                .await?
+            {
+                from.query::<()>(&command("UNLINK", key)).await?;
+            }
+        }
+        uncopyable.map_or(Ok(!copied.is_empty()), |text| Err(Error::CheckFailed(text)))
     }
 
     /// Moves all jobs, except for those that have to wait for a worker or for their parent. Returns whether there were

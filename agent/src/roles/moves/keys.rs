@@ -4,32 +4,31 @@
 //! follows when no pod uses the old server any more.
 
 use super::audit::Subject;
+use super::big_keys::BigCopy;
 use super::ownership::OwnershipCheck;
+use super::records::{BATCH, RecordScan, script_with_records};
 use super::{Mover, Round};
 use crate::bullmq::scan::Scan;
 use crate::roles::transfer::checks::write_marker;
-use crate::roles::transfer::keys::{Keys, has_prefix, is_agents, printable};
+use crate::roles::transfer::keys::{Keys, has_prefix, is_agents};
 use crate::roles::transfer::lineage_marker::LineageMarker;
 use crate::roles::transfer::queue_keys::without_queues;
+use crate::roles::transfer::reserve::{Reserve, nearly_full};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{RETENTION, millis};
-
-/// Maximum number of keys in one command.
-const BATCH: usize = 100;
 
 /// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
 const WRITE_ORIGINALS_MARKER: &str =
     "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
 
-/// Records the copy of a big key, as `copy.lua` does. The last key is a newer copy, if it exists.
-const RECORD: &str = "local copied, state, key, new = unpack(KEYS)
-local ttl, is_first = tonumber(ARGV[2]), redis.call('HEXISTS', copied, key) == 0
-redis.call('HSET', copied, key, ARGV[1] .. ' ' .. \
-    string.format('%.0f', ttl > 0 and clock() + ttl or 0))
-redis.call('PEXPIRE', copied, ARGV[3])
-if new then redis.call('UNLINK', key) redis.call('RENAME', new, key) redis.call('PERSIST', key) end
-if ttl > redis.call('PTTL', key) then redis.call('PEXPIRE', key, ttl) end
-return redis.call('HINCRBY', state, 'moved', new and is_first and 1 or 0)";
+/// Keys that a pass has left without a copy. The other keys do not wait for them.
+#[derive(Default)]
+struct LeftOut {
+    /// Whether the new server had no room for a key.
+    lacks_memory: bool,
+    /// Message about the first key that cannot be copied.
+    uncopyable: Option<String>,
+}
 
 impl Mover {
     /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
@@ -68,31 +67,40 @@ impl Mover {
         }
         self.empty_caches(to).await?;
         self.write_originals_marker(from, to).await?;
+        self.resume_unfinished_copy(from, to).await?;
         if self.record_outdated_keys(from, to).await? {
             // A user who has signed out must not wait for the copy.
             self.delete_copies(from, to).await?;
         }
-        let mut uncopied = None;
+        let reserve = self.reserve(to).await?;
+        let mut left_out = LeftOut::default();
         for pattern in patterns {
-            uncopied = uncopied.or(self.copy_all(from, to, pattern).await?);
+            self.copy_all((from, to), pattern, reserve, &mut left_out)
+                .await?;
         }
         self.delete_copies(from, to).await?;
+        if left_out.lacks_memory {
+            return Err(nearly_full(to, self.progress.moved));
+        }
         if self.spec.rolling {
             return Ok(Round::Idle);
         }
-        self.require_followed_copy(to).await?;
-        // The audit would accept an outdated copy of such a key.
-        if let Some(key) = uncopied {
-            return Err(Error::CheckFailed(format!(
-                "{} has a key that cannot be copied: {key}; remove the cause, or copy the key \
-                 yourself if you need it, and delete it there",
-                from.address()
-            )));
+        self.require_followed_copy(from, to).await?;
+        // The audit would accept an outdated key. A person who abandons the move must know each reason.
+        let reasons = [self.why_outdated(to).await?, left_out.uncopyable];
+        let reasons: Vec<_> = reasons.into_iter().flatten().collect();
+        if !reasons.is_empty() {
+            return Err(Error::CheckFailed(reasons.join("; and ")));
         }
-        let copied = self.key("copied");
-        let audit = self
-            .audit(from, patterns, Subject::Copies(to, &copied))
-            .await?;
+        let mut audit = self.audit((from, to), patterns, Subject::Copies).await?;
+        if self.spec.copies_database() {
+            // A role that stays in this database may add keys all the time. So only a key that a whole pass has missed
+            // keeps the move open.
+            if let Some(before) = &self.uncopied_keys {
+                audit.unknown.names.retain(|key| before.contains(key));
+            }
+            self.uncopied_keys = Some(audit.unknown.names.iter().cloned().collect());
+        }
         let round = self.conclude(&audit, from)?;
         if round == Round::Done {
             match self.leave(from, to).await {
@@ -128,23 +136,23 @@ impl Mover {
         others
     }
 
-    /// Writes a marker key to the old server before the first copy. If that server loses its data later, the marker is
-    /// gone too, and [`Self::delete_copies`] does not mistake the loss for deletions by the app.
+    /// Writes a marker key to the old server before the first copy, and keeps it from expiring. If that server loses its
+    /// data later, the marker is gone too, and [`Self::delete_copies`] does not mistake the loss for deletions by the app.
     async fn write_originals_marker(
         &self,
         from: &OpenServer,
         to: &OpenServer,
     ) -> Result<(), Error> {
-        if to.query(&command("EXISTS", self.key("copied"))).await? {
-            return Ok(());
-        }
-        let mut write = script(WRITE_ORIGINALS_MARKER, &[self.key("originals")]);
+        let marker = self.key("originals");
+        let has_begun: bool = to.query(&command("EXISTS", self.key("copied"))).await?;
         let written = async {
-            // The app may have come back here with `move: None`. A revert must not take its keys for outdated.
-            for prefix in self.spec.copied_prefixes() {
-                LineageMarker::mark_as_returned(from, &prefix).await?;
-            }
-            from.query(write.arg(millis(RETENTION))).await
+            let mut write = if has_begun {
+                command("PEXPIRE", &marker)
+            } else {
+                self.note_use(from, to).await?;
+                script(WRITE_ORIGINALS_MARKER, &[&marker])
+            };
+            from.query::<()>(write.arg(millis(RETENTION))).await
         };
         match written.await {
             // Nobody deletes keys on a server that takes no writes.
@@ -158,14 +166,26 @@ impl Mover {
         }
     }
 
-    /// Returns the first key that cannot be copied, with the reason. The other keys do not wait for it.
+    /// Returns the memory that the copy leaves free on the new server. The first pass decides, because each later one
+    /// would take most of what the one before has left.
+    async fn reserve(&self, to: &OpenServer) -> Result<Reserve, Error> {
+        let Reserve(Some(bytes)) = Reserve::of(to).await? else {
+            return Ok(Reserve(None));
+        };
+        let state = self.key("state");
+        to.query::<()>(&command("HSETNX", (&state, "reserve", bytes)))
+            .await?;
+        let first = to.query(&command("HGET", (&state, "reserve"))).await?;
+        Ok(Reserve(first))
+    }
+
     async fn copy_all(
         &mut self,
-        from: &OpenServer,
-        to: &OpenServer,
+        (from, to): (&OpenServer, &OpenServer),
         pattern: &str,
-    ) -> Result<Option<String>, Error> {
-        let mut uncopied = None;
+        reserve: Reserve,
+        left_out: &mut LeftOut,
+    ) -> Result<(), Error> {
         let mut scan = Scan::default();
         let mut is_last = false;
         while !is_last {
@@ -178,79 +198,29 @@ impl Mover {
                 let read = script(include_str!("read.lua"), &keys[..keys.len().min(BATCH)]);
                 let copies: Vec<Option<Vec<u8>>> = from.query(&read).await?;
                 self.details.old_server_lost_at = None;
-                let mut write = script(
+                let mut write = script_with_records(
                     include_str!("copy.lua"),
                     &[self.key("copied"), self.key("state")],
                 );
-                write.arg(millis(RETENTION));
+                let has_room = !reserve.is_reached(to).await?;
+                write.arg(millis(RETENTION)).arg(has_room);
                 for (key, copy) in keys.drain(..copies.len()).zip(copies) {
                     if let Some(copy) = copy {
                         write.arg(key).arg(copy);
                     }
                 }
-                let (moved, big): (u64, Vec<Vec<u8>>) = to.query(&write).await?;
+                let (moved, big, lacks_memory): (u64, Vec<Vec<u8>>, bool) =
+                    to.query(&write).await?;
                 self.record_moved(moved);
+                left_out.lacks_memory |= lacks_memory;
                 for key in big {
-                    let new = self.key(&format!("piece:{}", self.pod.process));
-                    let result = self.copy_big(from, to, &key, &new).await;
-                    let removed = to.query::<()>(&command("UNLINK", new)).await;
-                    if let Err(error) = result {
-                        let Some(reason) = error.why_uncopyable() else {
-                            return Err(error);
-                        };
-                        uncopied.get_or_insert(format!("{} ({reason})", printable(&key)));
+                    match self.copy_big((from, to), &key, reserve).await? {
+                        BigCopy::UpToDate => {}
+                        BigCopy::LacksMemory => left_out.lacks_memory = true,
+                        BigCopy::Impossible(text) => _ = left_out.uncopyable.get_or_insert(text),
                     }
-                    removed?;
                 }
             }
-        }
-        Ok(uncopied)
-    }
-
-    /// Does the work of `copy.lua` for a key that is too big for a script on one of the servers. `new` takes the
-    /// unfinished copy.
-    async fn copy_big(
-        &mut self,
-        from: &OpenServer,
-        to: &OpenServer,
-        key: &[u8],
-        new: &str,
-    ) -> Result<(), Error> {
-        let copied = self.key("copied");
-        let state = self.key("state");
-        let recorded: Option<String> = to.query(command("HGET", &copied).arg(key)).await?;
-        let recorded = recorded.and_then(|entry| entry.split(' ').next().map(str::to_owned));
-        let original = self.digest(from, key).await?;
-        let current_copy = self.digest(to, key).await?;
-        let has_new_original = original.is_some() && original != recorded;
-        // A copy that the app has changed on the new server is newer than its original.
-        let may_overwrite = current_copy.is_none() || current_copy == recorded;
-        let mut keys = vec![copied.as_bytes(), state.as_bytes(), key];
-        let digest = if current_copy == original {
-            original
-        } else if has_new_original && may_overwrite {
-            self.copy_in_pieces((from, key), (to, new.as_bytes()))
-                .await?;
-            keys.push(new.as_bytes());
-            // The app may have changed the original or the copy in the meantime.
-            let digest = self.digest(to, new.as_bytes()).await?;
-            let is_unchanged = self.digest(to, key).await? == current_copy;
-            if is_unchanged { digest } else { None }
-        } else {
-            None
-        };
-        if let Some(digest) = digest {
-            let ttl: i64 = from.query(&command("PTTL", key)).await?;
-            let mut record = script(RECORD, &keys);
-            // -2 means that the key has just expired. Its copy must not live for ever.
-            record.arg(digest).arg(if ttl == -2 { 1 } else { ttl });
-            let moved = to.query(record.arg(millis(RETENTION))).await?;
-            self.record_moved(moved);
-        } else if has_new_original && from.query::<String>(&command("TYPE", key)).await? == "stream"
-        {
-            // A newer value replaces an older one, but newer entries do not replace those on the old server.
-            let reason = "this stream has changed on both servers".to_owned();
-            return Err(Error::Uncopyable(reason));
         }
         Ok(())
     }
@@ -262,32 +232,26 @@ impl Mover {
             Some(prefix) if self.is_old_server_read_only => LineageMarker::key(prefix),
             Some(_) | None => self.key("originals"),
         };
-        let mut cursor = 0_u64;
-        loop {
+        let records = self.key("copied");
+        let mut scan = RecordScan::new(to, records.clone());
+        while let Some(copied) = scan.next().await? {
             self.renew_lease().await?;
-            let mut scan = command("HSCAN", self.key("copied"));
-            let copied: Vec<(Vec<u8>, Vec<u8>)>;
-            (cursor, copied) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
             let mut keys = vec![marker.clone().into_bytes()];
             keys.extend(copied.into_iter().map(|(key, _)| key));
             let gone: Vec<Vec<u8>> = from.query(&script(include_str!("gone.lua"), &keys)).await?;
-            if !gone.is_empty() {
-                let mut delete = script(include_str!("delete.lua"), &[self.key("copied")]);
-                let big: Vec<(Vec<u8>, String)> = to.query(delete.arg(gone)).await?;
-                for (key, recorded) in big {
-                    let digest = match self.digest(to, &key).await {
-                        // The copy was readable when it was made, so the app has changed it.
-                        Err(error) if error.why_uncopyable().is_some() => None,
-                        digest => digest?,
-                    };
-                    if digest == Some(recorded) {
-                        to.query::<()>(&command("UNLINK", key)).await?;
-                    }
-                }
+            if gone.is_empty() {
+                continue;
             }
-            if cursor == 0 {
-                return Ok(());
+            let mut delete = script_with_records(include_str!("delete.lua"), &[&records]);
+            let big: Vec<(Vec<u8>, String)> = to.query(delete.arg(gone)).await?;
+            for (key, recorded) in big {
+                // The copy was readable when it was made, so the app has changed one that is not.
+                if self.digest_if_readable(to, &key).await? == Some(recorded) {
+                    to.query::<()>(&command("UNLINK", &key)).await?;
+                }
+                to.query::<()>(&command("HDEL", (&records, key))).await?;
             }
         }
+        Ok(())
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use cabloy_model::role_move::{MovedData, RoleMoveProgress};
 use futures::TryStreamExt as _;
 use futures::stream::BoxStream;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::{Mover, POLL_INTERVAL};
 use crate::log::OrLog as _;
@@ -22,7 +22,7 @@ const LEASE: Duration = Duration::from_secs(5);
 /// Ends a move. A stored `done` without `verified` comes from no final search, so it does not count for jobs.
 const FINISH: &str =
     "redis.call('HSET', KEYS[1], 'done', 1, 'verified', 1, 'left', 0, 'report', ARGV[1])
-redis.call('UNLINK', KEYS[2])";
+redis.call('UNLINK', KEYS[2], KEYS[3])";
 
 impl Mover {
     /// Takes the lease, or renews it once in a [`POLL_INTERVAL`]. Always renews it if `messages` are about to move.
@@ -74,15 +74,20 @@ impl Mover {
     /// Collects the results of many steps, which may together outlast the lease.
     pub(super) async fn collect_with_lease<T>(
         &mut self,
-        mut steps: BoxStream<'_, Result<T, Error>>,
+        steps: BoxStream<'_, Result<T, Error>>,
     ) -> Result<Vec<T>, Error> {
-        let mut results = Vec::new();
         self.renew_lease().await?;
-        while let Some(result) = steps.try_next().await? {
-            results.push(result);
-            self.renew_lease().await?;
+        // The steps must run during a renewal, which waits behind them for a place in the connection's queue.
+        let renewals = async {
+            loop {
+                sleep(POLL_INTERVAL).await;
+                self.renew_lease().await?;
+            }
+        };
+        tokio::select! {
+            results = steps.try_collect() => results,
+            lost = renewals => lost,
         }
-        Ok(results)
     }
 
     /// Lets another agent continue at once.
@@ -97,10 +102,11 @@ impl Mover {
     }
 
     /// Records that nothing needs the old server any more.
-    pub(super) async fn finish(&mut self, to: &OpenServer) -> Result<(), Error> {
+    pub(super) async fn finish(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         self.progress.left = 0;
         self.progress.error = None;
-        let mut finish = script(FINISH, &[self.key("state"), self.key("copied")]);
+        let unfinished = self.unfinished_key(from);
+        let mut finish = script(FINISH, &[self.key("state"), self.key("copied"), unfinished]);
         to.query::<()>(finish.arg(self.report_text())).await?;
         self.progress.done = true;
         Ok(())

@@ -1,60 +1,69 @@
 //! Replaces or deletes the keys that the app has left on a server, when it returns there without a switchover.
 //!
-//! New pods use that server during the copy, so a key is outdated only while it has the value that the app left. A list
-//! of digests says which value that was. If the [`LineageMarker`]s agree, the move takes the listed keys for its own
-//! copies. They then follow their originals, like all copies.
+//! New pods use that server during the copy, so a key is outdated only while it has the value that the app left. The
+//! list of [`super::left_keys`] says which value that was. If the [`LineageMarker`]s agree, the move takes the listed
+//! keys for its own copies. They then follow their originals, like all copies.
 //!
 //! A generic app may ignore an edit, and keep working on the old server. So its keys are listed when it leaves. The
 //! preload leads a framework away, often by a switchover, so those keys are listed when it returns.
 //!
 //! Roles without a prefix can share a database. Its copy has the keys of all of them, so both servers keep outdated keys
 //! of the other one. The list also serves when those roles meet again. But a key may then be gone because a person has
-//! tidied up, so its deletion counts only if it would expire anyway.
+//! tidied up, so its deletion counts only if it would expire anyway. For any other deleted key, the edit fails its test.
+//!
+//! If nothing shows whether a key is outdated, the key stays, and only a person can end the move.
 
 use cabloy_model::enums::Framework;
 use cabloy_model::files::agent_config::AgentFile;
 
 use super::Mover;
-use crate::roles::transfer::keys::{Keys, has_prefix};
+use super::left_keys::{Listing, list_key};
+use super::records::{RecordScan, Records};
+use crate::roles::transfer::keys::{Keys, has_prefix, printable};
 use crate::roles::transfer::lineage_marker::{LineageMarker, OF_MOVE, Presence};
+use crate::roles::transfer::queue_keys::has_other_keys;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners, script};
-use crate::roles::transfer::{AGENT_INFIX, RETENTION, millis};
+use crate::roles::transfer::{RETENTION, millis};
 
-/// Maximum number of keys in one command.
-const BATCH: usize = 100;
-
-/// Adds keys to the list in the first one, in the form of `copy.lua`. An argument is the digest of a big key. Returns
-/// how many keys it has handled, and those that are too big.
-const LIST: &str = "local big, spent, count = {}, 0, 0
-while count < #KEYS - 1 and spent < BUDGET do
-  count = count + 1
-  local key = KEYS[count + 1]
-  local value, ttl = read(key), redis.call('PTTL', key)
-  if value and (ARGV[1] or value[2]) then
-    spent = spent + cost(value)
-    local expiry = string.format('%.0f', ttl > 0 and clock() + ttl or 0)
-    redis.call('HSET', KEYS[1], key, (ARGV[1] or digest(value)) .. ' ' .. expiry)
-  elseif value then
-    table.insert(big, key)
-  end
-end
-return {count, big}";
-
-/// Records listed keys as copies. One that is gone would count as deleted by the app, and never be copied. The second
-/// argument says whether the database is shared. `delete.lua` keeps a copy whose original seems to have expired.
-const RECORD_AS_COPIES: &str = "local is_shared, now = ARGV[2] == '1', clock()
-for i = 3, #ARGV, 2 do
-  local digest, expiry = string.match(ARGV[i + 1], '^(%S+) (%d+)$')
-  local counts = redis.call('EXISTS', ARGV[i]) == 1 or is_shared and tonumber(expiry) > now
-  if counts and redis.call('HEXISTS', KEYS[1], ARGV[i]) == 0 then
-    local listed_expiry = is_shared and expiry == '0' and '1' or expiry
-    redis.call('HSET', KEYS[1], ARGV[i], digest .. ' ' .. listed_expiry)
+/// Records listed keys as copies, unless they have a record. In a database of its own, a key that is gone here would count
+/// as deleted by the app, and never be copied. So the second argument says whether the database is shared.
+const RECORD_AS_COPIES: &str = "for i = 3, #ARGV, 2 do
+  if ARGV[2] == '1' or redis.call('EXISTS', ARGV[i]) == 1 then
+    redis.call('HSETNX', KEYS[1], ARGV[i], ARGV[i + 1])
   end
 end
 redis.call('PEXPIRE', KEYS[1], ARGV[1])";
 
-fn list_key(prefix: &str) -> String {
-    format!("{prefix}{AGENT_INFIX}left")
+/// List of keys that a copy may meet on one of its servers.
+struct KnownList<'a> {
+    /// Server that the app has left before, and that may have the list.
+    left: &'a OpenServer,
+    other: &'a OpenServer,
+    /// Whether each server has keys of a role that uses the other one.
+    is_shared: bool,
+}
+
+impl<'a> KnownList<'a> {
+    fn all(
+        (from, to): (&'a OpenServer, &'a OpenServer),
+        prefix: &str,
+        other_prefixes: &[String],
+    ) -> Vec<Self> {
+        let mut lists = vec![Self {
+            left: to,
+            other: from,
+            is_shared: other_prefixes.iter().any(String::is_empty),
+        }];
+        if prefix.is_empty() {
+            // Another role may have taken a copy of this database to the new server before.
+            lists.push(Self {
+                left: from,
+                other: to,
+                is_shared: true,
+            });
+        }
+        lists
+    }
 }
 
 impl Mover {
@@ -75,10 +84,69 @@ impl Mover {
                 );
                 to.query::<()>(&command("UNLINK", list_key(&prefix)))
                     .await?;
-            } else if !may_ignore_edit(&loaded.file) {
-                self.list_keys(to, &prefix).await?;
+            } else if self.list_on_return(to, &prefix).await? == Listing::Missing {
+                self.note_missing_list(to, &prefix).await?;
             }
             LineageMarker::mark_as_returned(to, &prefix).await?;
+        }
+        Ok(())
+    }
+
+    async fn list_on_return(&mut self, to: &OpenServer, prefix: &str) -> Result<Listing, Error> {
+        if !may_ignore_edit(&self.loaded()?.file) {
+            self.list_keys(to, prefix).await
+        } else if to.query(&command("EXISTS", list_key(prefix))).await? {
+            Ok(Listing::Whole)
+        } else if self.spec.is_followed && !self.spec.copies_database() {
+            // The list has expired, or had no room. But the manifests have led the app away, as a preload does.
+            self.list_keys(to, prefix).await
+        } else {
+            Ok(Listing::Missing)
+        }
+    }
+
+    /// Keeps the move open if the new server has keys, which may then be outdated.
+    async fn note_missing_list(&self, to: &OpenServer, prefix: &str) -> Result<(), Error> {
+        let has_keys = if prefix.is_empty() {
+            has_other_keys(to, &self.skipped_prefixes()).await?
+        } else {
+            Keys::new(to, prefix).next().await?.is_some()
+        };
+        if has_keys {
+            let reason = format!(
+                "{} still has keys from an earlier move, and their list has expired or had no \
+                 room, so those that the app has changed or deleted since are outdated there",
+                to.address()
+            );
+            self.note_outdated_keys(to, &reason).await?;
+        }
+        Ok(())
+    }
+
+    async fn note_outdated_keys(&self, to: &OpenServer, reason: &str) -> Result<(), Error> {
+        let note = (self.key("outdated"), reason, "PX", millis(RETENTION));
+        to.query(&command("SET", note)).await
+    }
+
+    /// Returns why the new server may have keys that the app has deleted or changed elsewhere.
+    pub(super) async fn why_outdated(&self, to: &OpenServer) -> Result<Option<String>, Error> {
+        let reason: Option<String> = to.query(&command("GET", self.key("outdated"))).await?;
+        Ok(reason.map(|reason| format!("the copy cannot be exact, because {reason}")))
+    }
+
+    /// Ends the time in which the old server counts as left. The app may have come back to it with `move: None`, and a
+    /// revert must not take its keys for outdated. Or another role has left it, and kept a copy of this role's keys.
+    pub(super) async fn note_use(&self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
+        for prefix in self.spec.copied_prefixes() {
+            if self.spec.copies_database()
+                && are_related((from, Presence::Left), to, &prefix).await?
+                && !from
+                    .query::<bool>(&command("EXISTS", list_key(&prefix)))
+                    .await?
+            {
+                self.note_missing_list(to, &prefix).await?;
+            }
+            LineageMarker::mark_as_returned(from, &prefix).await?;
         }
         Ok(())
     }
@@ -91,56 +159,70 @@ impl Mover {
     ) -> Result<bool, Error> {
         let mut has_outdated_keys = false;
         for prefix in self.spec.copied_prefixes() {
-            let is_shared = self.spec.other_prefixes.iter().any(String::is_empty);
-            let mut servers = vec![(to, from, is_shared)];
-            if self.spec.copies_database() {
-                // Another role may have taken a copy of this database to the new server before.
-                servers.push((from, to, true));
-            }
-            let list = list_key(&prefix);
-            for (listed, other, is_shared) in servers {
-                if !listed.query::<bool>(&command("EXISTS", &list)).await? {
+            let key = list_key(&prefix);
+            for list in KnownList::all((from, to), &prefix, &self.spec.other_prefixes) {
+                if !list.left.query::<bool>(&command("EXISTS", &key)).await? {
                     continue;
                 }
-                let left = LineageMarker::id_if(listed, &prefix, Presence::Returned).await?;
-                let present = LineageMarker::id_if(other, &prefix, Presence::InUse).await?;
-                if left.is_some() && left == present {
+                // While an earlier copy still fills the old server, the lineage is on the source of that copy.
+                let origin = self.origin_of(list.other).await?;
+                if are_related((list.left, Presence::Returned), &origin, &prefix).await? {
                     tracing::info!(prefix, "replaces the keys that the app has left");
-                    self.record_as_copies((listed, &list), to, is_shared)
+                    let scan = RecordScan::new(list.left, key.clone());
+                    self.record_as_copies(scan, (from, to), list.is_shared)
                         .await?;
                     has_outdated_keys = true;
                 }
-                listed.query::<()>(&command("UNLINK", &list)).await?;
+                list.left.query::<()>(&command("UNLINK", &key)).await?;
             }
         }
         Ok(has_outdated_keys)
     }
 
+    /// Returns the server from which open moves bring the role's keys to the old one, or else `server` itself.
+    async fn origin_of(&self, server: &OpenServer) -> Result<OpenServer, Error> {
+        let loaded = self.loaded()?;
+        let mut earlier = loaded.file.moves.clone();
+        earlier.retain(|open| open.role == self.spec.role && open.data == self.spec.data);
+        let mut first = None;
+        let mut source = self.spec.from.server();
+        while let Some(at) = earlier.iter().position(|open| open.to.server() == source) {
+            let open = earlier.swap_remove(at);
+            source = open.from.server();
+            first = Some(open.from);
+        }
+        match first {
+            Some(first) if server.address() == self.server(&self.spec.from)?.address() => {
+                self.connect(&first).await
+            }
+            Some(_) | None => Ok(server.clone()),
+        }
+    }
+
     async fn record_as_copies(
         &mut self,
-        (server, list): (&OpenServer, &str),
-        to: &OpenServer,
+        mut list: RecordScan<'_>,
+        (from, to): (&OpenServer, &OpenServer),
         is_shared: bool,
     ) -> Result<(), Error> {
-        // The empty prefix of another role would keep each key. A key that this role has changed since stays anyway.
-        let mut others = self.spec.other_prefixes.clone();
-        others.retain(|prefix| !prefix.is_empty());
-        let mut cursor = 0_u64;
-        loop {
+        while let Some(mut listed) = list.next().await? {
             self.renew_lease().await?;
-            let mut scan = command("HSCAN", list);
-            let mut listed: Vec<(Vec<u8>, Vec<u8>)>;
-            (cursor, listed) = server
-                .query(scan.arg(cursor).arg("COUNT").arg(BATCH))
-                .await?;
-            listed.retain(|(key, _)| !has_prefix(key, &others));
-            let mut record = script(RECORD_AS_COPIES, &[self.key("copied")]);
-            to.query::<()>(record.arg(millis(RETENTION)).arg(is_shared).arg(listed))
-                .await?;
-            if cursor == 0 {
-                return Ok(());
+            drop_other_prefixes(&mut listed, &self.spec.other_prefixes);
+            if is_shared {
+                let deleted = deleted_on_one_server((from, to), &listed).await?;
+                if let Some(key) = deleted.first() {
+                    self.note_outdated_keys(to, &describe_deleted(key)).await?;
+                }
+                // An original that seems to have expired can replace its copy, but neither key is deleted.
+                for (_, record) in listed.iter_mut().filter(|(key, _)| deleted.contains(key)) {
+                    record.replace_range(record.len() - 1.., "1");
+                }
             }
+            let mut call = script(RECORD_AS_COPIES, &[self.key("copied")]);
+            to.query::<()>(call.arg(millis(RETENTION)).arg(is_shared).arg(listed))
+                .await?;
         }
+        Ok(())
     }
 
     /// Passes the lineage on to the new server, and marks the old one as left. Call it only after a complete copy.
@@ -149,71 +231,89 @@ impl Mover {
         for prefix in self.spec.copied_prefixes() {
             let id = LineageMarker::read_or_create(from, &prefix, OF_MOVE).await?;
             LineageMarker::mark_as_in_use(to, &prefix, &id).await?;
-            if self.spec.copies_database() {
-                self.list_copies(from, to).await?;
+            let listing = if self.spec.copies_database() {
+                self.list_copies(from, to).await?
             } else if may_ignore_edit(&loaded.file) {
-                self.list_keys(from, &prefix).await?;
+                self.list_keys(from, &prefix).await?
+            } else {
+                Listing::Whole
+            };
+            if listing == Listing::Missing {
+                self.warn(Some(format!(
+                    "{} has no room for the list of the keys that stay there: delete those keys \
+                     before the role returns to it",
+                    from.address()
+                )));
             }
             LineageMarker::mark_as_left(from, &prefix, &id).await?;
         }
         Ok(())
     }
+}
 
-    /// Lists the keys of a database as they were copied. Another role may stay there, and change them at any moment.
-    async fn list_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
-        let list = list_key("");
-        from.query::<()>(&command("UNLINK", &list)).await?;
-        let mut cursor = 0_u64;
-        loop {
-            self.renew_lease().await?;
-            let mut scan = command("HSCAN", self.key("copied"));
-            let copied: Vec<(Vec<u8>, Vec<u8>)>;
-            (cursor, copied) = to.query(scan.arg(cursor).arg("COUNT").arg(BATCH)).await?;
-            if !copied.is_empty() {
-                from.query::<()>(command("HSET", &list).arg(copied)).await?;
-            }
-            if cursor == 0 {
-                return Ok(());
+/// Returns why roles that have shared a database cannot meet again without harm, for the test of an edit.
+pub(crate) async fn objection_to_sharing(
+    servers: (&OpenServer, &OpenServer),
+    other_prefixes: &[String],
+) -> Result<Option<String>, Error> {
+    for list in KnownList::all(servers, "", other_prefixes) {
+        if !list.is_shared || !are_related((list.left, Presence::Left), list.other, "").await? {
+            continue;
+        }
+        let mut scan = RecordScan::new(list.left, list_key(""));
+        while let Some(mut listed) = scan.next().await? {
+            drop_other_prefixes(&mut listed, other_prefixes);
+            if let Some(key) = deleted_on_one_server(servers, &listed).await?.first() {
+                return Ok(Some(describe_deleted(key)));
             }
         }
     }
+    Ok(None)
+}
 
-    async fn list_keys(&mut self, server: &OpenServer, prefix: &str) -> Result<(), Error> {
-        let list = list_key(prefix).into_bytes();
-        server.query::<()>(&command("UNLINK", &list)).await?;
-        let mut found = Keys::new(server, prefix);
-        while let Some(mut keys) = found.next().await? {
-            while !keys.is_empty() {
-                self.renew_lease().await?;
-                let batch = std::iter::once(&list).chain(keys.iter().take(BATCH));
-                let call = script(LIST, &batch.collect::<Vec<_>>());
-                let (count, big): (usize, Vec<Vec<u8>>) = server.query(&call).await?;
-                keys.drain(..count.clamp(1, keys.len()));
-                for key in big {
-                    self.list_big_key(server, &list, &key).await?;
-                }
-            }
-        }
-        Ok(())
-    }
+fn drop_other_prefixes(listed: &mut Records, other_prefixes: &[String]) {
+    // The empty prefix of another role would drop each key. A key that this role has changed since stays anyway.
+    let mut others = other_prefixes.to_vec();
+    others.retain(|prefix| !prefix.is_empty());
+    listed.retain(|(key, _)| !has_prefix(key, &others));
+}
 
-    async fn list_big_key(
-        &mut self,
-        server: &OpenServer,
-        list: &[u8],
-        key: &[u8],
-    ) -> Result<(), Error> {
-        let digest = match self.digest(server, key).await {
-            // No move has copied such a key, so it is not provably outdated.
-            Err(error) if error.why_uncopyable().is_some() => None,
-            digest => digest?,
-        };
-        if let Some(digest) = digest {
-            let mut call = script(LIST, &[list, key]);
-            server.query::<redis::Value>(call.arg(digest)).await?;
-        }
-        Ok(())
+/// Returns the listed keys without a time to live that only one of the servers still has.
+async fn deleted_on_one_server(
+    (one, other): (&OpenServer, &OpenServer),
+    listed: &Records,
+) -> Result<Vec<Vec<u8>>, Error> {
+    let lasting = listed.iter().filter(|(_, record)| record.ends_with(" 0"));
+    let keys: Vec<_> = lasting.map(|(key, _)| key).collect();
+    if keys.is_empty() {
+        return Ok(Vec::new());
     }
+    let mut exist = redis::pipe();
+    for key in &keys {
+        exist.exists(key);
+    }
+    let on_one: Vec<bool> = one.query_all(&exist).await?;
+    let on_other: Vec<bool> = other.query_all(&exist).await?;
+    let differing = (0..keys.len()).filter(|index| on_one.get(*index) != on_other.get(*index));
+    Ok(differing.map(|index| keys[index].clone()).collect())
+}
+
+fn describe_deleted(key: &[u8]) -> String {
+    format!(
+        "deleted keys can come back, such as {}, because the two databases have each other's keys \
+         from an earlier copy",
+        printable(key)
+    )
+}
+
+/// Returns whether `other` has had all data of `left` since the app has left that server.
+async fn are_related(
+    (left, presence): (&OpenServer, Presence),
+    other: &OpenServer,
+    prefix: &str,
+) -> Result<bool, Error> {
+    let id = LineageMarker::id_if(left, prefix, presence).await?;
+    Ok(id.is_some() && id == LineageMarker::id_if(other, prefix, Presence::InUse).await?)
 }
 
 fn may_ignore_edit(file: &AgentFile) -> bool {

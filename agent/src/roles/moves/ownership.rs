@@ -161,21 +161,23 @@ impl Mover {
     }
 
     /// Fails while a generic app may still write its keys to the old server. A finished copy would miss those writes.
-    pub(super) async fn require_followed_copy(&self, to: &OpenServer) -> Result<(), Error> {
+    pub(super) async fn require_followed_copy(
+        &self,
+        from: &OpenServer,
+        to: &OpenServer,
+    ) -> Result<(), Error> {
         let file = &self.loaded()?.file;
         let needs_proof = file.app.framework == Framework::Generic && file.installation.is_some();
         let has_proof = self.spec.is_followed || self.spec.ownership == Ownership::Confirmed;
-        if !needs_proof
-            || has_proof
-            || !to
-                .query::<bool>(&command("EXISTS", self.key("copied")))
-                .await?
-        {
+        // The records go with their keys, so an app whose keys have all expired has none for a moment.
+        let has_had_keys =
+            self.progress.moved > 0 || to.query(&command("EXISTS", self.key("copied"))).await?;
+        if !needs_proof || has_proof || !has_had_keys {
             return Ok(());
         }
         let reason = format!(
-            "nothing shows that the app uses {}, so the copy continues",
-            to.address()
+            "nothing shows that the app has left {}, so the copy continues",
+            from.address()
         );
         Err(Error::OwnershipUnclear(Doubt::NotFollowed, reason))
     }

@@ -30,7 +30,8 @@ for i = 5, #ARGV, 2 do
     local is_paused, events = unpack(redis.call('HMGET', job.prefix .. 'meta', 'paused', 'opts.maxLenEvents'))
     local is_apart = is_paused and has_paused_list(job.prefix .. 'meta', job.prefix .. 'paused')
     queues[job.prefix] = {
-      is_paused = is_paused, events = events or 10000, list = job.prefix .. (is_apart and 'paused' or 'wait'),
+      is_paused = is_paused, events = has_events(job.prefix) and (events or 10000),
+      list = job.prefix .. (is_apart and 'paused' or 'wait'),
       counter = tonumber(redis.call('GET', job.prefix .. 'id') or 0),
     }
   end
@@ -74,6 +75,34 @@ local function has_other_tick(job, fields)
   return false
 end
 
+-- Returns whether the app's own repeatable job on this server has run this tick, or a later one in its place. The app may
+-- have removed that job, so its absence shows nothing.
+local function has_passed_tick(job, fields)
+  local function timetable(options)
+    local found = decode(options)['repeat']
+    return type(found) == 'table' and found or {}
+  end
+  local ids, tick = string.match(job.id, '^(.*:)(%d+)$')
+  -- Bull has the name of the repeatable job only among the options.
+  local name = fields.rjk or timetable(fields.opts).key
+  local next_tick = ids and name and tonumber(redis.call('ZSCORE', job.prefix .. 'repeat', name))
+  if not next_tick or next_tick <= tonumber(tick) then
+    return false
+  end
+  local next_job = job.prefix .. ids .. string.format('%.0f', next_tick)
+  if (tonumber(timetable(redis.call('HGET', next_job, 'opts')).count) or 1) > 1 then
+    return true
+  end
+  -- Each start of a pod may add the repeatable job again, which restarts its count.
+  for _, event in ipairs(redis.pcall('XRANGE', job.prefix .. 'events', tick, '+', 'COUNT', 1000)) do
+    local values = by_name(event[2])
+    if values.event == 'active' and values.jobId == job.id then
+      return true
+    end
+  end
+  return false
+end
+
 -- Returns whether a job has children, also if all of them have finished.
 local function is_parent(job)
   for _, suffix in ipairs({':dependencies', ':processed', ':failed', ':unsuccessful'}) do
@@ -102,8 +131,11 @@ local function is_duplicate(job, fields, is_taken)
     -- This server began as a copy of the other one.
     return true
   elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then
-    local is_replaced = is_new_tick(job.id, fields) and has_other_tick(job, fields)
+    local is_new = is_new_tick(job.id, fields)
+    local is_replaced = is_new and has_other_tick(job, fields)
+    -- The claims of the preload say exactly which tick of a native schedule has run.
     return is_taken or (is_replaced and job.state == 'delayed' and job.score / 0x1000 > now)
+      or (is_new and not job.is_native and has_passed_tick(job, fields))
   elseif is_failed or job.next or fields.parentKey or is_parent(job) then
     -- People or other jobs wait for this very job.
     return false
@@ -176,7 +208,10 @@ local function enqueue(job, fields, id)
 end
 
 local function report(job, ...)
-  redis.call('XADD', job.prefix .. 'events', 'MAXLEN', '~', queues[job.prefix].events, '*', 'event', ...)
+  local length = queues[job.prefix].events
+  if length then
+    redis.call('XADD', job.prefix .. 'events', 'MAXLEN', '~', length, '*', 'event', ...)
+  end
 end
 
 local counts = {moved = 0, duplicates = 0, renamed = 0}

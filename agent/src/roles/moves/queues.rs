@@ -37,6 +37,18 @@ const SAMPLES: u64 = 5;
 /// Memory that a job needs on the new server beside its data, in bytes.
 const JOB_OVERHEAD: u64 = 500;
 
+/// Name of a queue's key for [`NOTE_PASSED_ON`].
+pub(super) const PASSED_ON: &str = "cabloy-agent:settings";
+
+/// Notes on the old server which settings a move has passed on, if they restrict the queue. They stay there, and
+/// `prepare.lua` ends a pause at a return only if it knows that the app has ended it elsewhere. A full server lets a
+/// script continue after a write that needs no memory.
+const NOTE_PASSED_ON: &str = "local settings = by_name({unpack(ARGV, 2)})
+redis.call('UNLINK', KEYS[1])
+if settings.paused or settings.concurrency or settings.max then
+  redis.call('SET', KEYS[1], cmsgpack.pack(settings, tonumber(ARGV[1])))
+end";
+
 /// Fields of a hash with their values.
 pub(super) type Fields = Vec<(Vec<u8>, Vec<u8>)>;
 
@@ -52,6 +64,8 @@ pub(super) struct Queue {
     counter: u64,
     /// Its hash `meta`.
     settings: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// Whether it has the key `meta-paused`, from which Bull reads a pause.
+    is_paused_by_bull: bool,
 }
 
 /// Queues of an app on the old server.
@@ -98,10 +112,12 @@ impl Queues {
         let mut repeat = command("ZRANGE", self.key(&name, "repeat"));
         let id = command("GET", self.key(&name, "id"));
         let meta = command("HGETALL", self.key(&name, "meta"));
-        let (counts, counter, settings, members) = tokio::try_join!(
+        let bull_pause = command("EXISTS", self.key(&name, "meta-paused"));
+        let (counts, counter, settings, is_paused_by_bull, members) = tokio::try_join!(
             try_join_all(STATES.map(count)),
             from.read::<Option<Vec<u8>>>(&id),
             from.read(&meta),
+            from.query::<bool>(&bull_pause),
             from.read::<Vec<Vec<u8>>>(repeat.arg(0).arg(MAX_SCHEDULES - 1)),
         )?;
         let native = members
@@ -122,6 +138,7 @@ impl Queues {
                 .and_then(|text| text.parse().ok())
                 .unwrap_or_default(),
             settings: settings.unwrap_or_default(),
+            is_paused_by_bull,
             name,
         })
     }
@@ -154,20 +171,29 @@ impl Queues {
     /// Runs `prepare.lua`, which remembers the settings in `settings_key`.
     async fn prepare(
         &self,
-        to: &OpenServer,
+        (from, to): (&OpenServer, &OpenServer),
         queue: &Queue,
         settings_key: String,
     ) -> Result<(), Error> {
+        let passed_on = self.key(&queue.name, PASSED_ON);
+        // A queue of Bull has no setting but its pause.
+        let has_data = !queue.settings.is_empty()
+            || queue.counter > 0
+            || from.query(&command("EXISTS", &passed_on)).await?;
         let mut call = script(
             concat!(
                 include_str!("../../bullmq/paused.lua"),
                 include_str!("prepare.lua")
             ),
-            &[settings_key],
+            &[&settings_key, &passed_on],
         );
         call.arg(millis(RETENTION)).arg(self.major);
         call.arg(self.key(&queue.name, ""));
-        to.query(call.arg(queue.counter).arg(&queue.settings)).await
+        call.arg((queue.counter, queue.is_paused_by_bull, has_data));
+        to.query::<()>(call.arg(&queue.settings)).await?;
+        let mut note = script(NOTE_PASSED_ON, &[passed_on]);
+        from.query(note.arg(queue.counter).arg(&queue.settings))
+            .await
     }
 }
 
@@ -204,7 +230,7 @@ impl Mover {
     /// Copies counters of new queues, and settings that have changed.
     pub(super) async fn prepare(
         &mut self,
-        to: &OpenServer,
+        servers: (&OpenServer, &OpenServer),
         queues: &mut Queues,
         found: &[Queue],
     ) -> Result<(), Error> {
@@ -213,11 +239,10 @@ impl Mover {
             .filter(|queue| queues.prepared.get(&queue.name) != Some(&queue.settings))
             .collect();
         let key_start = self.key("queue");
-        let steps = side_by_side::run(
-            changed
-                .iter()
-                .map(|queue| queues.prepare(to, queue, format!("{key_start} {}", queue.name))),
-        );
+        let steps =
+            side_by_side::run(changed.iter().map(|queue| {
+                queues.prepare(servers, queue, format!("{key_start} {}", queue.name))
+            }));
         self.collect_with_lease(steps).await?;
         for Queue { name, settings, .. } in changed {
             queues.prepared.insert(name.clone(), settings.clone());

@@ -72,12 +72,6 @@ local function stays(id, score, fields)
   return (is_next_tick and is_native(fields.rjk)) or has_parent_here(fields)
 end
 
--- Returns the table in a JSON text, or an empty one. The app may store anything.
-local function decode(text)
-  local is_json, value = pcall(cjson.decode, text or '')
-  return is_json and type(value) == 'table' and value or {}
-end
-
 -- Returns whether another job has run this tick of a native schedule. The new server cannot tell, because the app may
 -- remove finished jobs. preload/tick-claims.cjs writes the claim when a job starts, so a job that has started may be
 -- its holder, and must continue.
@@ -160,6 +154,7 @@ local function take_job(id, score)
   end
   local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
   job.has_run = state ~= 'failed' and is_claimed_by_other(id, fields) or nil
+  job.is_native = is_native(fields.rjk) and true or nil
   local owner = fields.deid and prefix .. 'de:' .. fields.deid
   if owner and redis.call('GET', owner) == id then
     -- The record has no place for pieces of the next job.

@@ -15,8 +15,8 @@ use super::register::Register;
 use crate::log::OrLog as _;
 use crate::pod::Pod;
 use crate::roles::transfer::big_keys::Reader;
-use crate::roles::transfer::checks::Capacity;
 use crate::roles::transfer::keys::{Keys, is_agents, printable};
+use crate::roles::transfer::reserve::{Reserve, nearly_full};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 
 /// Maximum number of keys that the result names as incomplete.
@@ -44,7 +44,7 @@ pub(super) struct KeyCopy<'a> {
     /// Absent if no client has keys to copy.
     lineage: Option<&'a Lineage>,
     /// Free memory that the new server must keep. With less, it would evict keys, or refuse the app's writes.
-    reserve: Option<u64>,
+    reserve: Reserve,
     /// Result so far. The register counts the deleted keys, and measures the pause.
     pub result: Commit,
     /// Changed big key whose copy took longest, with that time. It is the likely cause if no hold succeeds.
@@ -68,7 +68,7 @@ impl<'a> KeyCopy<'a> {
             from,
             register,
             lineage,
-            reserve: None,
+            reserve: Reserve::default(),
             result: Commit::default(),
             biggest_key: None,
             skips_keys: spec.skips_keys,
@@ -95,14 +95,7 @@ impl<'a> KeyCopy<'a> {
             self.sweep(prefix, lineage).await?;
         }
 
-        // The app's queues may be on the new server already, and must not find it full. A server that evicts any key is
-        // always full, and the test of an edit allows it only for caches.
-        let Capacity { info, .. } = Capacity::read(&self.register.server).await?;
-        self.reserve = if info.evicting_policy().is_some() {
-            None
-        } else {
-            info.free_memory.map(|free| free / 5)
-        };
+        self.reserve = Reserve::of(&self.register.server).await?;
         for prefix in prefixes {
             self.copy_prefix(prefix, prefixes).await?;
         }
@@ -162,17 +155,9 @@ impl<'a> KeyCopy<'a> {
 
     /// Returns an error if the copy has reached the reserve.
     async fn lack_of_memory(&self) -> Result<Option<Error>, Error> {
-        let Some(reserve) = self.reserve else {
-            return Ok(None);
-        };
-        let Capacity { address, info } = Capacity::read(&self.register.server).await?;
-        let is_full = info.free_memory.is_some_and(|free| free <= reserve);
-        Ok(is_full.then(|| {
-            Error::CheckFailed(format!(
-                "{address} is nearly full after {} keys: raise its maxmemory",
-                self.result.copied
-            ))
-        }))
+        let server = &self.register.server;
+        let is_full = self.reserve.is_reached(server).await?;
+        Ok(is_full.then(|| nearly_full(server, self.result.copied)))
     }
 
     /// Deletes the copies of `all` prefixes if they reach the reserve.

@@ -177,11 +177,12 @@ mod tests {
         let words = scripts.iter().flat_map(|script| script.split('\''));
         let used: BTreeSet<_> = words.filter(is_command).collect();
         let others: Vec<_> = used.difference(&checked()).copied().collect();
-        // No job has a key that is a string, and `MEMORY`, `HPTTL` and `HPEXPIRE` may fail. The other words are options.
+        // No job has a key that is a string. `MEMORY`, `HPTTL`, `HPEXPIRE` and `XRANGE` may fail. The others are options.
         assert_eq!(
             others,
             [
                 "BEFORE",
+                "COUNT",
                 "FIELDS",
                 "HPEXPIRE",
                 "HPTTL",
@@ -190,7 +191,8 @@ mod tests {
                 "SAMPLES",
                 "STRLEN",
                 "USAGE",
-                "WITHSCORES"
+                "WITHSCORES",
+                "XRANGE"
             ]
         );
     }

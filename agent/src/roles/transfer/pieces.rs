@@ -89,13 +89,17 @@ impl<'a> Pieces<'a> {
         .arg(1)
         .arg(self.key);
         call.arg((max_bytes(), LINE_COST, command)).arg(arguments);
-        match call.query_async(&mut self.server.connection.clone()).await {
+        let mut connection = self.server.connection.clone();
+        match call.query_async::<redis::Value>(&mut connection).await {
             // In a script, Redis 7.0 does not name the command.
             Err(error) if classify(&error).kind == ErrorKind::NoPermission => {
                 let permission = format!("+{}", command.to_lowercase());
                 Err(Error::lacks_permission(self.server, &permission))
             }
-            answer => self.server.with_address(answer),
+            // For example, a script cannot pass on the number of deliveries of a message that a consumer has given up.
+            answer => redis::from_redis_value(self.server.with_address(answer)?).map_err(|_| {
+                Error::Uncopyable(format!("the agent cannot read its reply to {command}"))
+            }),
         }
     }
 }

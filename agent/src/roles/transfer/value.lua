@@ -139,6 +139,17 @@ local function is_new_tick(id, fields)
   return string.sub(id, 1, 7) == 'repeat:' and not fields.processedOn
 end
 
+-- Returns whether a queue has a stream of events. Bull has none, and agents recognize it by that.
+local function has_events(prefix)
+  return redis.call('HEXISTS', prefix .. 'meta', 'opts.maxLenEvents') == 1 or redis.call('EXISTS', prefix .. 'events') == 1
+end
+
+-- Returns the table in a JSON text, or an empty one. The app may store anything.
+local function decode(text)
+  local is_json, value = pcall(cjson.decode, text or '')
+  return is_json and type(value) == 'table' and value or {}
+end
+
 -- Returns whether the counter issued an ID: it is a number that the app did not choose.
 local function is_counted(id, options)
   return string.match(id, '^%d+$') and not string.find(options or '', '"jobId"', 1, true)

@@ -1,14 +1,19 @@
 //! Tests of copies of unusual keys, and from unusual servers.
 
+mod memory;
 mod streams;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::sleep;
 
-use super::{World, reported};
+use super::{World, client, refused, reported};
 use crate::harness::SOON;
 
 /// Number of elements of a big key. Each type then needs several pieces, up to the largest.
@@ -169,4 +174,89 @@ async fn a_full_server_gives_its_keys_and_its_streams() {
         world.new.run::<String>(&["EVAL", binary, "0", "GET"]),
         "token"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_key_that_cannot_be_copied_whole_stops_only_itself_and_is_named() {
+    let old = Redis::builder().binary(require!(Version::V8.program()));
+    let new = Redis::builder().binary(require!(Version::V7_0.program()));
+    let world = World::with("cabloy4", keys(), old.start(), new.start());
+    let run = |line: &str| -> redis::Value { world.old.run(&Vec::from_iter(line.split(' '))) };
+    run("SET auth_shop:ann token");
+    run("HSET auth_shop:codes first 1");
+    run("HEXPIRE auth_shop:codes 600 FIELDS 1 first");
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    refused(&agent, "auth_shop:codes (its fields expire").await;
+
+    // A script cannot pass on such a number of deliveries. `XNACK … FATAL` sets it.
+    run("XADD auth_shop:log 1-1 a b");
+    run("XGROUP CREATE auth_shop:log mail 0");
+    run("XCLAIM auth_shop:log mail ann 0 1-1 FORCE RETRYCOUNT 9223372036854775807");
+    run("HPERSIST auth_shop:codes FIELDS 1 first");
+    let progress = refused(&agent, "auth_shop:log (the agent cannot read").await;
+    assert_eq!(progress.details.unwrap().old_server_lost_at, None);
+
+    run("DEL auth_shop:log");
+    assert_eq!(world.done(&agent).await.moved, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_audit_that_outlasts_a_renewal_of_its_lease_needs_no_second_pass() {
+    let world = World::new("cabloy4", keys());
+    // Such names fill the socket, so most steps of the audit wait for a place in the connection's queue.
+    let fill =
+        "for i = 1, 520 do redis.call('SET', 'auth_shop:' .. i .. string.rep('x', 24000), 1) end";
+    let () = world.old.run(&["EVAL", fill, "0"]);
+    let link = slow_down_first_audit(&world.new).await;
+    world.edit_between(&client(world.old.addr().port()), &client(link), false);
+    let agent = world.stage.agent("a").start();
+    let progress = reported(&agent, |progress| progress.done || progress.error.is_some()).await;
+    assert_eq!((progress.moved, progress.error), (520, None));
+}
+
+/// Returns the port of a link that stands still for longer than the interval of renewals, when an audit begins.
+async fn slow_down_first_audit(server: &Redis) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (port, target) = (listener.local_addr().unwrap().port(), server.addr());
+    let relay = async move |near: TcpStream| -> std::io::Result<()> {
+        let (mut requests, mut answers) = near.into_split();
+        let (mut replies, mut far) = TcpStream::connect(target).await?.into_split();
+        tokio::spawn(async move { tokio::io::copy(&mut replies, &mut answers).await });
+        let mut buffer = vec![0; 65_536];
+        let mut has_waited = false;
+        while let count @ 1.. = requests.read(&mut buffer).await? {
+            let is_audit = buffer[..count]
+                .windows(11)
+                .any(|part| part == b"$7\r\nHEXISTS");
+            let is_first = is_audit && !has_waited;
+            has_waited |= is_audit;
+            if is_first {
+                sleep(Duration::from_millis(1_200)).await;
+            }
+            far.write_all(&buffer[..count]).await?;
+            if is_first {
+                sleep(Duration::from_millis(500)).await;
+            }
+        }
+        Ok(())
+    };
+    tokio::spawn(async move {
+        while let Ok((near, _)) = listener.accept().await {
+            tokio::spawn(async move { relay(near).await });
+        }
+    });
+    port
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_equal_key_from_a_backup_lives_as_long_as_its_original() {
+    let world = World::new("cabloy4", keys());
+    for (server, seconds) in [(&world.old, "3600"), (&world.new, "600")] {
+        let () = server.run(&["SET", "auth_shop:ann", "token", "EX", seconds]);
+    }
+    world.edit(false);
+    world.done(&world.stage.agent("a").start()).await;
+    assert!(world.new.run::<i64>(&["TTL", "auth_shop:ann"]) > 600);
 }

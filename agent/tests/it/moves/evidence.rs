@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cabloy_model::role_move::Doubt;
 use cabloy_testkit::proxy::Proxy;
 use cabloy_testkit::redis::Redis;
 use cabloy_testkit::wait;
@@ -289,12 +290,62 @@ async fn unknown_keys_and_lost_jobs_keep_the_move_open() {
     let _: i64 = world.old.run(&["ZADD", &unknown, "1", "a"]);
     world.edit(false);
     let agent = world.stage.agent("a").start();
-    for (what, key) in [("is in none", lost), ("does not know", unknown)] {
-        let progress = refused(&agent, &format!("{what}: {key};")).await;
+    for (what, key) in [("is in none", lost), ("belong to no job", unknown)] {
+        let progress = refused(&agent, &format!("{what}: {key}")).await;
         assert_eq!((progress.moved, progress.left), (99, 1));
         assert_eq!(world.old.run::<i64>(&["DEL", &key]), 1);
     }
     world.done(&agent).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_under_a_prefix_with_a_further_colon_do_not_pass_for_bookkeeping() {
+    let world = filled(100, Redis::start()).await;
+    let rename = "for _, key in ipairs(redis.call('KEYS', ARGV[1] .. ':*')) do
+        redis.call('RENAME', key, 'bull_shop:queue::mail' .. string.sub(key, #ARGV[1] + 1)) end";
+    let () = world.old.run(&["EVAL", rename, "0", QUEUE]);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    let progress = reported(&agent, |progress| progress.done || progress.error.is_some()).await;
+    assert_eq!(progress.done, progress.moved == 100, "{progress:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_confirmation_moves_the_keys_of_a_plugin_unless_both_servers_have_them() {
+    let world = filled(100, Redis::start()).await;
+    let [pending, index] = ["pending", "index"].map(|name| format!("{QUEUE}:{name}"));
+    for (server, key, member) in [
+        (&world.old, &pending, "update"),
+        (&world.old, &index, "old"),
+        (&world.new, &index, "new"),
+    ] {
+        let _: u8 = server.run(&["SADD", key, member]);
+    }
+    // These belong to an earlier move of a deleted queue, to the limiter of Bull, and to the relay of BullMQ.
+    let note = "bull_shop:queue:gone:cabloy-agent:settings";
+    let () = world.old.run(&["SET", note, "1"]);
+    let _: u8 = world
+        .old
+        .run(&["SADD", &format!("{QUEUE}:limiter:limited"), "1"]);
+    let () = world.old.run(&["SET", "bull_shop:queue::relay:id", "1"]);
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    let progress = refused(&agent, "belong to no job").await;
+    assert_eq!((progress.moved, progress.left), (100, 2));
+    assert_eq!(progress.details.unwrap().doubt, Some(Doubt::OtherKeys));
+
+    let files = &world.stage.files;
+    files.edit(|file| file["moves"][0]["ownership"] = json!("Confirmed"));
+    let names_only_index = |error: &String| error.ends_with(&format!("no job: {index}"));
+    reported(&agent, |progress| {
+        progress.error.iter().any(names_only_index)
+    })
+    .await;
+    let members = |key: &str| -> Vec<String> { world.new.run(&["SMEMBERS", key]) };
+    assert_eq!([members(&pending), members(&index)], [["update"], ["new"]]);
+    assert!(!world.old.run::<bool>(&["EXISTS", &pending]));
+    let _: u8 = world.old.run(&["DEL", &index]);
+    assert_eq!(world.done(&agent).await.moved, 100);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@ use cabloy_model::problem::ProblemKind;
 use cabloy_model::redis_edit::RoleConnection;
 use cabloy_model::reports::agent_status::ConnectionTest;
 use cabloy_model::role_move::Doubt;
-use cabloy_testkit::{release::Release, require};
+use cabloy_testkit::{proxy::Proxy, release::Release, require};
 
 use super::wrong_edits::install;
 use super::*;
@@ -109,7 +109,7 @@ async fn a_copy_continues_until_a_manifest_or_a_confirmation_proves_that_the_app
         install(&world.stage, "own", &world.new);
         world.edit(false);
         let agent = world.stage.agent("a").start();
-        let progress = refused(&agent, "nothing shows that the app uses").await;
+        let progress = refused(&agent, "nothing shows that the app has left").await;
         assert_eq!(progress.details.unwrap().doubt, Some(Doubt::NotFollowed));
 
         set(&world.old, "sess:bob", "1");
@@ -130,6 +130,62 @@ async fn a_copy_of_a_database_leaves_out_each_queue_and_the_prefixes_of_other_da
 async fn an_agent_of_the_last_release_copies_a_database_in_the_same_way() {
     let old = require!(Release::last()).agent();
     assert_copies_only_own_keys(|pod| pod.program(&old)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_copy_that_the_last_release_has_begun_ends_with_all_later_changes() {
+    let program = require!(Release::last()).agent();
+    let world = database_copy();
+    let World { old, new, .. } = &world;
+    for key in ["changed", "deleted", "persisted", "shortened", "signed out"] {
+        let () = old.run(&["SET", key, "first", "EX", "3600"]);
+    }
+    world.edit(true);
+    let agent = world.stage.agent("a").uid("same").program(&program).start();
+    reported(&agent, |progress| progress.moved == 5).await;
+    agent.kill();
+
+    set(old, "changed", "second");
+    let _: u8 = old.run(&["DEL", "deleted"]);
+    let _: u8 = old.run(&["PERSIST", "persisted"]);
+    let _: u8 = old.run(&["EXPIRE", "shortened", "600"]);
+    let _: u8 = new.run(&["DEL", "signed out"]);
+    world.edit(false);
+    world
+        .done(&world.stage.agent("b").uid("same").start())
+        .await;
+    assert_eq!(keys(new), ["changed", "persisted", "shortened"]);
+    assert_eq!(new.run::<String>(&["GET", "changed"]), "second");
+    let [persisted, shortened] =
+        ["persisted", "shortened"].map(|key| new.run::<i64>(&["TTL", key]));
+    assert!(persisted == -1 && (1..=600).contains(&shortened));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_pause_of_bull_that_the_last_release_has_half_copied_loses_no_job() {
+    let program = require!(Release::last()).agent();
+    let world = World::new("generic", json!({"jobs": {"prefix": "bull"}}));
+    let World { old, new, .. } = &world;
+    set(old, "bull:mail:id", "1");
+    set(old, "bull:mail:meta-paused", "1");
+    let _: u8 = old.run(&["HSET", "bull:mail:meta", "paused", "1"]);
+    let _: u8 = old.run(&["HSET", "bull:mail:1", "data", "{}"]);
+    let _: u8 = old.run(&["LPUSH", "bull:mail:paused", "1"]);
+    world.edit(false);
+    let agent = world.stage.agent("a").uid("same").program(&program).start();
+    refused(&agent, "meta-paused").await;
+    agent.kill();
+
+    // Bull does not see the pause, and adds its next job to the wrong list.
+    let _: u8 = new.run(&["LPUSH", "bull:mail:wait", "2"]);
+    world
+        .done(&world.stage.agent("b").uid("same").start())
+        .await;
+    let paused: Vec<String> = new.run(&["LRANGE", "bull:mail:paused", "0", "-1"]);
+    assert_eq!(paused, ["2", "1"]);
+    assert!(new.run::<bool>(&["EXISTS", "bull:mail:meta-paused"]));
 }
 
 async fn assert_copies_only_own_keys(with_program: impl FnOnce(Pod) -> Pod) {
@@ -160,7 +216,10 @@ async fn assert_copies_only_own_keys(with_program: impl FnOnce(Pod) -> Pod) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn roles_that_have_shared_a_database_meet_again_with_the_changes_of_both() {
-    for is_return in [true, false] {
+    for (is_return, loses_lasting_keys) in
+        [(true, true), (false, true), (true, false), (false, false)]
+    {
+        let case = format!("{is_return} {loses_lasting_keys}");
         let world = database_copy();
         let World { old, new, .. } = &world;
         for key in ["ann", "bob", "token"] {
@@ -179,24 +238,63 @@ async fn roles_that_have_shared_a_database_meet_again_with_the_changes_of_both()
             })
             .await;
 
-        // Each role works on its own server, and a person deletes a key of the other role there.
-        let _: u8 = new.run(&["DEL", "ann", "stock"]);
+        // Each role works on its own server.
+        let _: u8 = new.run(&["DEL", "ann"]);
         set(new, "bob", "second");
-        let _: u8 = old.run(&["DEL", "token", "cart"]);
+        let _: u8 = old.run(&["DEL", "token"]);
         set(old, "counter", "second");
+        if loses_lasting_keys {
+            // Either the app has done this, or a person who deletes the keys of the other role.
+            let _: u8 = new.run(&["DEL", "stock"]);
+            let _: u8 = old.run(&["DEL", "cart"]);
+        }
 
         let [from, to] = if is_return { [new, old] } else { [old, new] };
+        let [from_client, to_client] = [from, to].map(|server| client(server.addr().port()));
+        let incoming = json!([{"from": from_client, "prefix": "", "otherPrefixes": [""]}]);
+        let entry = json!({"client": to_client, "incoming": incoming});
+        let error = test(&world.stage, &agent, "session", entry).await.error;
+        let is_refused = error.is_some_and(|error| error.message.contains("can come back"));
+        assert_eq!(is_refused, loses_lasting_keys, "{case}");
+
+        // An edit can apply without its test.
         let second = json!({
             "id": 8, "role": "own", "data": world.data, "otherPrefixes": [""],
-            "from": client(from.addr().port()), "to": client(to.addr().port()),
+            "from": from_client, "to": to_client,
         });
         let files = &world.stage.files;
         files.edit(|file| file["moves"] = json!([second]));
-        reported(&agent, |progress| progress.id == 8 && progress.done).await;
-        assert_eq!(keys(to), ["bob", "cart", "counter", "stock"], "{is_return}");
+        if loses_lasting_keys {
+            refused(&agent, "deleted keys can come back").await;
+        } else {
+            reported(&agent, |progress| progress.id == 8 && progress.done).await;
+        }
+        assert_eq!(keys(to), ["bob", "cart", "counter", "stock"], "{case}");
         let values: Vec<String> = to.run(&["MGET", "bob", "counter"]);
-        assert_eq!(values, ["second"; 2], "{is_return}");
+        assert_eq!(values, ["second"; 2], "{case}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_a_database_ends_while_a_role_that_stays_adds_keys() {
+    let world = database_copy();
+    set(&world.old, "sess:ann", "1");
+    // A slow link leaves time for a new key between each pass and its audit.
+    let link = Proxy::start(world.old.addr(), Duration::from_millis(50)).await;
+    let [from, to] = [link.addr(), world.new.addr()].map(|address| client(address.port()));
+    world.edit_between(&from, &to, false);
+    let agent = world.stage.agent("a").start();
+    let add_keys = async {
+        for number in 0..u32::MAX {
+            set(&world.old, &format!("cache:{number}"), "1");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        _ = world.done(&agent) => {}
+        () = add_keys => unreachable!(),
+    }
+    assert!(world.new.run::<bool>(&["EXISTS", "sess:ann"]));
 }
 
 /// Returns the result for this entry. Each role is tested only once.

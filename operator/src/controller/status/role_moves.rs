@@ -16,7 +16,7 @@ use cabloy_model::{
     object_names::{ABANDON_MOVE, CONFIRM_MOVE, role_config_map},
     problem::ProblemKind,
     remedy::Remedy,
-    role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, RoleMove},
+    role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, Ownership, RoleMove},
     switchover::FinishedSwitchover,
 };
 use cabloy_plan::{
@@ -33,7 +33,7 @@ pub(super) fn role_moves(
     moves: &[RoleMove],
     observed: &ObservedState,
 ) -> (Vec<RoleMoveStatus>, Vec<Finding>) {
-    let report = |role_move| report(validated, role_move, observed);
+    let report = |role_move| report(validated, role_move, moves, observed);
     // A move from an unused server only corrects a typing error. It stays hidden, unless an agent finds jobs there.
     let has_jobs =
         |role_move| progress(observed, role_move).is_some_and(|progress| progress.left > 0);
@@ -60,6 +60,7 @@ pub(super) fn redlock_finding(redlock_move: &RedlockMoveStatus) -> Finding {
 fn report(
     validated: &ValidatedCluster,
     role_move: &RoleMove,
+    all: &[RoleMove],
     observed: &ObservedState,
 ) -> (RoleMoveStatus, Finding) {
     let progress = progress(observed, role_move);
@@ -98,12 +99,29 @@ fn report(
                        agent.enabled to true before you edit the server";
         (ProblemKind::DataNotMoved, message.into())
     } else if let Some(error) = error {
-        let message = explain(error, &details, validated, role_move, observed);
+        let mut message = explain(error, &details, validated, role_move, observed);
+        // The user may have left that server because it is too small for the copy.
+        if let Some(next) = all
+            .iter()
+            .find(|next| next.role == *role && next.from.server() == to)
+        {
+            let purpose = format!(
+                "or, to copy them straight to {}, abandon the move from {to}",
+                next.to.server()
+            );
+            message = message.suggesting(purpose, request(ABANDON_MOVE, role, next.id));
+        }
         (ProblemKind::DataNotMoved, message)
     } else if let Some(message) = stuck_pod(&pods, *id, observed) {
         (ProblemKind::DataNotMoved, message)
     } else {
+        let earlier = all
+            .iter()
+            .find(|other| other.role == *role && other.to.server() == from);
         let mut message = match (rolling, progress, &details.awaited) {
+            (true, ..) if let Some(earlier) = earlier.filter(|_| pods.is_empty()) => {
+                message!["waits for the copy from ", earlier.from.server()]
+            }
             (true, ..) => waiting_for(pods, observed),
             (false, _, Some(work)) => message!["waits for {work}"],
             (false, Some(progress), None) if !progress.done => "in progress".into(),
@@ -115,10 +133,20 @@ fn report(
         }
         (ProblemKind::MovingData, message)
     };
-    let counts = progress.map_or_else(String::new, |progress| {
-        format!(" ({} moved, {} left)", progress.moved, progress.left)
+    // For such keys, the agent's number of those that are left is no number of jobs.
+    let has_only_other_keys = error.is_some() && details.doubt == Some(Doubt::OtherKeys);
+    let left = progress.map(|progress| {
+        if has_only_other_keys {
+            0
+        } else {
+            progress.left
+        }
     });
+    let counts = progress
+        .zip(left)
+        .map_or_default(|(progress, left)| format!(" ({} moved, {left} left)", progress.moved));
     let summary = match kind {
+        _ if has_only_other_keys => format!("role {role}: all jobs have moved from {from} to {to}"),
         ProblemKind::DataNotMoved => format!("role {role}: {data} on {from} do not move to {to}"),
         _ => format!("role {role}: {data} move from {from} to {to}"),
     };
@@ -129,7 +157,7 @@ fn report(
         from,
         to,
         moved: progress.map(|progress| count(progress.moved)),
-        left: progress.map(|progress| count(progress.left)),
+        left: left.map(count),
         seconds_left: details.seconds_left.map(count),
         message: message.written_for(&validated.identity.place()).to_string(),
     };
@@ -183,6 +211,12 @@ fn explain(
             ]
         }
         Some(Doubt::UndeclaredPrefix) => error.then("; if they are this app's, write that field"),
+        Some(Doubt::OtherKeys) if role_move.ownership == Ownership::Confirmed => message![
+            error,
+            "; the new server has them with other contents, so merge them yourself if you need \
+             them, and delete them on {from}"
+        ],
+        Some(Doubt::OtherKeys) => confirm(error, "to move those that the new server lacks"),
         _ if may_keep_workers => error.then("; wait for the end of the rollout"),
         Some(Doubt::NotFollowed) => confirm(
             message![error, "; {follow_or_revert}"],
@@ -282,12 +316,17 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     for server in others {
         let is_asked_for = asks_for_no_move(validated, &server.role);
         let is_asked_for = server.end == MoveEnd::NotWanted && is_asked_for;
+        // Role `queue` of a generic app allows no `move: Copy`, and so has a reason of its own.
+        let is_queue = server.end == MoveEnd::NotWanted
+            && server.role == QUEUE_ROLE
+            && validated.app.framework == Framework::Generic
+            && !is_asked_for;
         roles
-            .entry((server.end, is_asked_for, &server.from))
+            .entry((server.end, is_asked_for, is_queue, &server.from))
             .or_default()
             .push(server.role.as_str());
     }
-    let parts = roles.iter().map(|((end, is_asked_for, from), roles)| {
+    let parts = roles.iter().map(|((end, is_asked_for, is_queue, from), roles)| {
         let reason = match end {
             MoveEnd::Verified => {
                 format!("an agent searched {from}, and found nothing left to move")
@@ -299,6 +338,9 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
             MoveEnd::NotWanted if validated.agent.is_none() => {
                 format!("data stays on {from}, because pods have no agent")
             }
+            MoveEnd::NotWanted if *is_queue => format!(
+                "its keys, if any, stay on {from}, because the resource has no queues.prefix"
+            ),
             MoveEnd::NotWanted if validated.app.framework == Framework::Generic => format!(
                 "its keys, if any, stay on {from}, because it has neither keyPrefix nor move: Copy"
             ),

@@ -5,6 +5,7 @@
 //!
 //! * A job is dropped if the new server has a copy of it, the same tick of a repeatable job, or an unfinished job with
 //!   the same custom ID or deduplication ID.
+//! * An overdue tick of another repeatable job is dropped if the new server has run that tick or a later one.
 //! * A tick of a native schedule is dropped if `take.lua` has found that another job has claimed it. It replaces a job
 //!   that has finished as its duplicate.
 //! * Failed jobs and jobs of flows are not dropped for such an ID alone, because people or other jobs wait for them.
