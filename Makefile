@@ -116,7 +116,7 @@ nightly-dist nightly-helm nightly-argo-cd nightly-argo-rollouts nightly-scale-ou
 # that has no part of its own, so that none is forgotten.
 nightly-others: build
 	$(ignored) --profile nightly \
-		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|scale_out|files|platforms|apps::private_names)::/)'
+		-E 'test(nightly_) - package(cabloy-sim) - test(/^(dist|helm|argo_cd|argo_rollouts|scale_out|files|platforms|differential_moves|apps::private_names)::/)'
 # Boots each real app once for each private name that the preload uses. NAMES=appStarted,_getQueue selects some.
 nightly-private-names: build
 	$(ignored) --profile nightly apps::private_names::
@@ -256,8 +256,8 @@ soak: build build-optimized ## Runs a thousand schedules while leaders are kille
 
 # MOVES is the number of seeds, and FROM the first one.
 MOVES ?= 100
-moves: build ## Moves random queues of BullMQ while agents and servers fail.
-	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) $(ignored) --profile nightly moves::property
+moves: build ## Moves random queues while agents and servers fail, and compares moved apps with ones that stay.
+	MOVES_FROM=$(FROM) MOVES_SEEDS=$(MOVES) $(ignored) --profile nightly moves::property differential_moves::
 
 # SEED=… repeats a sequence. OPERATIONS=--help lists all options.
 operations: build ## Does random everyday operations on a real Kubernetes node.

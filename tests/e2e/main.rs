@@ -14,6 +14,7 @@ mod clusters;
 mod defaults;
 mod dependencies;
 mod deploys;
+mod differential_moves;
 mod dist;
 mod getting_started;
 mod helm;

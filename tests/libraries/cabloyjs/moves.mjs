@@ -8,6 +8,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
+import { generator } from './random.mjs';
+
 const { seed, major, ports: [OLD, NEW], hasWorkers } = JSON.parse(process.argv[2]);
 const require = createRequire(path.join(process.env.NODE_PATH, 'from-here.js'));
 const isV5 = major >= 5;
@@ -19,14 +21,7 @@ const WAITING = { 2: ['wait', 'paused'], 5: ['wait', 'paused', 'prioritized'], 6
 const HOUR = 3600000;
 const TOKEN = 'builder';
 
-let state = seed % 2 ** 32;
-/** Returns a number from 0 to `count` - 1 (mulberry32). */
-function below(count) {
-  state = (state + 0x6d2b79f5) | 0;
-  let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-  mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-  return ((mixed ^ (mixed >>> 14)) >>> 0) % count;
-}
+const below = generator(seed);
 const oneOf = list => list[below(list.length)];
 const times = async (count, step) => { for (let i = 0; i < count; i++) await step(i); };
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result};
 use cabloy_crds::resource::workload::WorkloadKind;
-use cabloy_model::object_names::BOOT_CONFIG_MAP;
+use cabloy_model::names::CLIENT_FILE;
+use cabloy_model::object_names::{BOOT_CONFIG_MAP, role_config_map};
 use cabloy_plan::{LiveWorkload, ObservedRevision, WorkloadRef};
 use cabloy_testkit::cache::sha256;
 use jiff::{SignedDuration, Timestamp};
@@ -18,6 +19,8 @@ pub struct Release {
     pub tag: String,
     /// Variables of the container.
     pub env: BTreeMap<String, String>,
+    /// Roles whose `ConfigMap` the manifest reads. The test itself leads the app to their servers.
+    pub roles: Vec<String>,
 }
 
 impl Release {
@@ -26,6 +29,7 @@ impl Release {
         Self {
             tag: tag.to_owned(),
             env: BTreeMap::new(),
+            roles: Vec::new(),
         }
     }
 
@@ -147,7 +151,12 @@ impl Deployment {
             kind: WorkloadKind::Deployment,
             name: self.name.clone(),
         };
-        let containers = json!([{"name": "app", "image": self.release.image()}]);
+        let variable = |role: &String| {
+            let source = json!({"name": role_config_map("shop", role), "key": CLIENT_FILE});
+            json!({"name": role, "valueFrom": {"configMapKeyRef": source}})
+        };
+        let env: Vec<_> = self.release.roles.iter().map(variable).collect();
+        let containers = json!([{"name": "app", "image": self.release.image(), "env": env}]);
         let template =
             json!({"metadata": self.injected["metadata"], "spec": {"containers": containers}});
         let spec =
