@@ -13,6 +13,7 @@ const { CLIENT, completeAddress, toRedisOptions } = require('./redis-options.cjs
  * @typedef {object} Report What the agent learns of this process.
  * @property {Record<string, object>} [kept] Places of the clients that do not follow the resource.
  * @property {string[]} [unmoved] Clients that have not used the resource's earlier connection, so no move concerns them.
+ * @property {Record<string, string>} [ownPlaces] Server and database of each client, by the app's own settings.
  * @property {boolean} [hasOwnSettings] Whether the app would find its data without the resource.
  */
 

@@ -3,6 +3,7 @@
 
 const { findKept, isSameConnection, pendingClients, report } = require('./adoption.cjs');
 const { merge } = require('./boot-files.cjs');
+const { checkOwnPlaces } = require('./own-places.cjs');
 
 /**
  * @param {any} settings Settings that egg-redis gives to each client.
@@ -71,9 +72,9 @@ function placeClients(boot, config, roles, locks) {
     if (wanted[name].cabloyClient) wanted[name].cabloyClient = borrows ? 'default' : null;
   }
   Object.assign(redis.clients, wanted);
-  report.hasOwnSettings = Object.keys(wanted).every(name =>
-    isSameConnection(optionsOf(own, name), optionsOf(redis, name)),
-  );
+  const clients = Object.keys(wanted).map(name => ({ name, own: optionsOf(own, name), used: optionsOf(redis, name) }));
+  report.hasOwnSettings = clients.every(client => isSameConnection(client.own, client.used));
+  checkOwnPlaces(boot, clients);
 }
 
 module.exports = { placeClients };

@@ -5,6 +5,7 @@
 'use strict';
 
 const { findKept, isSameConnection, ownOptions, pendingClients, report, serverOf } = require('./adoption.cjs');
+const { checkOwnPlaces } = require('./own-places.cjs');
 const { readRoles, toRedisOptions } = require('./redis-options.cjs');
 
 /** Clients that a single connection configures. */
@@ -120,6 +121,22 @@ function hasOwnSettings(boot, { parts, used, own }, followed) {
 }
 
 /**
+ * The files have run with the resource's variables, and running them again could have side effects.
+ * @param {any} boot
+ * @param {Sources} sources
+ * @param {string} name
+ * @returns {any} The options of a client, with the app's own variables in place of each value that equals a used one.
+ */
+function withOwnVariables(boot, { parts, used, own }, name) {
+  const options = optionsOf(boot, parts, name);
+  for (const field of options ? ['host', 'port', 'db'] : []) {
+    const variable = `REDIS_DEFAULT_${field.toUpperCase()}`;
+    if (String(options[field]) === used[variable]) options[field] = own[variable];
+  }
+  return options;
+}
+
+/**
  * @param {any} boot
  * @param {any[]} parts
  * @param {string} name
@@ -143,6 +160,12 @@ async function placeClients(boot, sources) {
   const { kept, compared } = await keptClients(boot, sources, given);
   const followed = new Map([...given].filter(([name]) => !kept.has(name)));
   report.hasOwnSettings = !sources.hasMerged && hasOwnSettings(boot, sources, followed);
+  const places = [...given].map(([name, options]) => {
+    const [own, used] = [withOwnVariables(boot, sources, name), kept.get(name) || options];
+    // Each script of the locks selects its database.
+    return name === 'redlock' ? { name, own: { ...own, db: 0 }, used: { ...used, db: 0 } } : { name, own, used };
+  });
+  if (!sources.hasMerged) checkOwnPlaces(boot, places);
 
   const clients = Object.fromEntries(kept);
   // Clients without a role inherit `base`, so it goes where `default` goes. The other roles must not go with it.

@@ -12,7 +12,7 @@ use crate::syntax::is_default;
 
 /// Part of `boot.json` that names the clients to compare.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub struct Adoption {
     /// What each client has used before.
     #[serde(skip_serializing_if = "is_default")]
@@ -20,6 +20,9 @@ pub struct Adoption {
     /// Their states, in a workload that has lost its resource. Other pods read them from `leader.json`.
     #[serde(skip_serializing_if = "is_default")]
     pub states: ClientStates,
+    /// [`ClientsReport::own_places`] at the time when a workload has lost its resource.
+    #[serde(skip_serializing_if = "is_default")]
+    pub own_places: BTreeMap<String, String>,
 }
 
 /// Settings that a client had before the resource took it over.
@@ -102,6 +105,9 @@ pub struct ClientsReport {
     /// Whether the app's own settings lead to the same databases, with the same logins.
     #[serde(skip_serializing_if = "is_default")]
     pub has_own_settings: bool,
+    /// Server and database of each client, by the app's own settings.
+    #[serde(skip_serializing_if = "is_default")]
+    pub own_places: BTreeMap<String, String>,
 }
 
 impl ClientsReport {
@@ -110,6 +116,7 @@ impl ClientsReport {
     pub fn and(mut self, other: Self) -> Self {
         self.kept.extend(other.kept);
         self.unmoved.extend(other.unmoved);
+        self.own_places.extend(other.own_places);
         self.has_own_settings &= other.has_own_settings;
         self
     }

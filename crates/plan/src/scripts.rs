@@ -10,7 +10,7 @@ macro_rules! scripts {
 }
 
 /// Preload script for `CabloyJS` apps, and the files that it loads.
-pub const PRELOAD: [(&str, &str); 41] = scripts!(
+pub const PRELOAD: [(&str, &str); 42] = scripts!(
     "preload.cjs",
     "adoption.cjs",
     "agent.cjs",
@@ -33,6 +33,7 @@ pub const PRELOAD: [(&str, &str); 41] = scripts!(
     "migrations.cjs",
     "old-connection.cjs",
     "own-jobs.cjs",
+    "own-places.cjs",
     "private-names.cjs",
     "redis-commands.cjs",
     "redis-options.cjs",

@@ -8,8 +8,8 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::redis::{Redis, Sentinels};
 use serde_json::{Value, json};
 
-use super::Pod;
 use super::vona_app::plain;
+use super::{Ended, Pod};
 
 /// Prints where each client connects, and the report for the agent.
 const PRINT: &str = r"
@@ -116,14 +116,18 @@ impl Shop {
             .boot(|boot| boot["adoption"] = json!({"clients": clients, "states": states}));
     }
 
-    /// Returns all that the app prints.
-    fn run(&self) -> Value {
+    fn launch(&self) -> Ended {
         let (node, script) = if self.is_vona {
             ("node24", "places.mjs")
         } else {
             ("node12", "places.js")
         };
-        let ended = self.pod.node(node, &[script]);
+        self.pod.node(node, &[script])
+    }
+
+    /// Returns all that the app prints.
+    fn run(&self) -> Value {
+        let ended = self.launch();
         serde_json::from_str(&ended.stdout).unwrap_or_else(|_| panic!("{ended:?}"))
     }
 
@@ -228,6 +232,35 @@ fn only_an_app_with_the_same_server_database_and_login_needs_no_resource() {
             let (_, report) = shop.start();
             assert_eq!(report["kept"], json!({}));
             assert_eq!(report["hasOwnSettings"], has_own_settings, "{queue}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "e2e"]
+fn after_the_removal_an_app_starts_only_with_its_earlier_settings_or_the_kept_ones() {
+    let (image, kept) = (Redis::start(), Redis::start());
+    let apps = |own: &Value| Shop::each(own, &json!({}), &at(&kept, 3));
+    let reports = apps(&at(&image, 1)).map(|shop| {
+        shop.pod.boot(|boot| boot["adoption"] = json!({}));
+        shop.start().1
+    });
+    for (own, starts) in [
+        (at(&image, 1), true),
+        (at(&kept, 3), true),
+        (at(&kept, 5), false),
+        (at(&image, 5), false),
+    ] {
+        for (shop, report) in apps(&own).iter().zip(&reports) {
+            let stored = json!({"ownPlaces": report["ownPlaces"]});
+            shop.pod.boot(|boot| boot["adoption"] = stored);
+            if starts {
+                assert_eq!(shop.start().0, [place(&kept, 3), place(&kept, 3)]);
+            } else {
+                let log = shop.launch().stderr;
+                let ways = [&place(&kept, 3), "cabloy.io/inject=false"];
+                assert!(ways.iter().all(|way| log.contains(way)), "{own}: {log}");
+            }
         }
     }
 }

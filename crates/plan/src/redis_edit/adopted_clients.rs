@@ -21,7 +21,7 @@ impl AdoptedClients {
     pub(crate) fn for_boot(&self) -> Adoption {
         Adoption {
             clients: self.earlier.clone(),
-            states: ClientStates::default(),
+            ..Adoption::default()
         }
     }
 

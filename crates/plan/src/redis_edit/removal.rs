@@ -10,7 +10,7 @@ mod servers;
 
 use cabloy_crds::resource::DeletionPolicy;
 use cabloy_model::{
-    adoption::{Adoption, EarlierSettings},
+    adoption::{Adoption, ClientsReport, EarlierSettings},
     files::agent_config::{BootFile, to_text},
     names::{BOOT_DIR, BOOT_FILE, COMMANDS_FILE, HOLD_FILE},
     object_names::{
@@ -34,11 +34,16 @@ use crate::{
     workload::{LiveWorkload, WorkloadRef, has_name},
 };
 
+/// Key of the kept `ConfigMap` with the [`manifest_digest`] of a workload whose own settings lead away from its data.
+const KEPT_FOR: &str = "kept-for";
+
 /// What happens to the injected fields of a workload.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Removal {
     /// The workload becomes as its owner wrote it.
     Everything,
+    /// It becomes so on request, although the app's own settings lead away from these servers.
+    EverythingDespiteData(String),
     /// It loses the agent, and keeps the way to its data.
     Agent(Box<KeptSettings>),
     /// An agent may commit a switchover at any moment, so it is unknown which server has the data.
@@ -67,7 +72,7 @@ pub fn plan_removal(
     policy: Option<DeletionPolicy>,
     observed: &ObservedState,
 ) -> serde_json::Result<Removal> {
-    if policy == Some(DeletionPolicy::Withdraw) || live.refuses_injection() || live.is_copy() {
+    if policy == Some(DeletionPolicy::Withdraw) || live.is_copy() {
         return Ok(Removal::Everything);
     }
     let boot = map.and_then(Boot::read);
@@ -81,11 +86,27 @@ pub fn plan_removal(
         return Ok(Removal::Everything);
     }
 
-    let Some(servers) = Servers::in_use(&boot, &fields, observed) else {
+    let servers = Servers::in_use(&boot, &fields, observed);
+    let reports = current_reports(reference, live, observed);
+    let manifest = manifest_digest(live, &fields);
+    if live.refuses_injection() {
+        // A workload with kept settings has no agent that could report. But its own settings were wrong at the removal.
+        let kept_for = map.data.as_ref().and_then(|data| data.get(KEPT_FOR));
+        let leads_elsewhere =
+            kept_for == Some(&manifest) || reports.iter().any(|report| !report.has_own_settings);
+        return Ok(match servers {
+            Some(servers) if leads_elsewhere => {
+                Removal::EverythingDespiteData(servers.describe(observed))
+            }
+            Some(_) | None => Removal::Everything,
+        });
+    }
+    let Some(servers) = servers else {
         return Ok(Removal::AwaitsSwitchover);
     };
-    let finds_its_data = file.roles.is_empty()
-        || (servers.are_settled() && has_own_settings(reference, live, observed));
+    let has_own_settings =
+        !reports.is_empty() && reports.iter().all(|report| report.has_own_settings);
+    let finds_its_data = file.roles.is_empty() || (servers.are_settled() && has_own_settings);
     if finds_its_data && file.config_from.is_empty() {
         return Ok(Removal::Everything);
     }
@@ -99,7 +120,10 @@ pub fn plan_removal(
         data.remove(name);
     }
     let mut settings: Value = serde_json::from_str(&data[BOOT_FILE])?;
-    remove_agent(&mut settings, file, observed);
+    remove_agent(&mut settings, file, &reports, observed);
+    if reports.iter().any(|report| !report.has_own_settings) {
+        data.insert(KEPT_FOR.to_owned(), manifest);
+    }
     servers.write(&mut settings, &mut data)?;
     data.insert(BOOT_FILE.to_owned(), to_text(&settings)?);
 
@@ -173,25 +197,41 @@ fn runs_without_preload(
     is_first_adoption && !has_worked && observed.ready_without_agent(live, reference.kind) > 0
 }
 
-/// Only the pods of the present template know its image and its variables.
-fn has_own_settings(
+/// Returns what the pods say about the app's own settings. Only those of the present template know its image and its
+/// variables, so there is nothing during a rollout.
+fn current_reports<'a>(
     reference: &WorkloadRef,
     live: &LiveWorkload,
-    observed: &ObservedState,
-) -> bool {
+    observed: &'a ObservedState,
+) -> Vec<&'a ClientsReport> {
     let pods = observed.pods_of(live);
     let is_current = pods
         .iter()
         .all(|pod| pod.boot_config_map.as_deref() == live.boot());
-    let reports: Vec<_> = observed.client_reports(pods).collect();
-    is_current
-        && !live.is_rolling(reference.kind)
-        && !reports.is_empty()
-        && reports.iter().all(|report| report.has_own_settings)
+    if is_current && !live.is_rolling(reference.kind) {
+        observed.client_reports(pods).collect()
+    } else {
+        Vec::new()
+    }
+}
+
+/// Returns a digest of what can give the app its own settings: the images and variables that its owner has written.
+fn manifest_digest(live: &LiveWorkload, fields: &InjectedFields) -> String {
+    let mut manifest = live.0.clone();
+    fields.remove_from(&mut manifest);
+    let containers = items_of(&manifest["spec"]["template"]["spec"]["containers"]);
+    let sources =
+        containers.map(|container| ["image", "env", "envFrom"].map(|key| &container[key]));
+    hex(&[json!(Vec::from_iter(sources)).to_string().as_bytes()], 10)
 }
 
 /// Removes from `boot.json` what depends on the agent. It keeps the form of its release, like the scripts beside it.
-fn remove_agent(settings: &mut Value, file: &BootFile, observed: &ObservedState) {
+fn remove_agent(
+    settings: &mut Value,
+    file: &BootFile,
+    reports: &[&ClientsReport],
+    observed: &ObservedState,
+) {
     if let Some(settings) = settings.as_object_mut() {
         for field in ["takesOver", "guardsStartups", "borrowing"] {
             settings.remove(field);
@@ -205,7 +245,12 @@ fn remove_agent(settings: &mut Value, file: &BootFile, observed: &ObservedState)
         let mut states = known.cloned().unwrap_or_default();
         let follows = std::mem::take(&mut states.follows);
         clients.retain(|name, _| !follows.contains(name));
-        settings["adoption"] = json!(Adoption { clients, states });
+        let places = reports.iter().flat_map(|report| report.own_places.clone());
+        settings["adoption"] = json!(Adoption {
+            clients,
+            states,
+            own_places: places.collect(),
+        });
     }
 }
 

@@ -33,6 +33,8 @@ pub enum Removed {
     Agent(String),
     /// The workload is as its owner wrote it.
     Everything,
+    /// It is so on request, although the app's own settings lead away from these servers.
+    EverythingDespiteData(String),
 }
 
 /// Removal from one workload.
@@ -116,6 +118,10 @@ impl Release<'_> {
             Removal::Everything => {
                 tracing::info!(workload = %reference, "removes the injected fields");
                 Removed::Everything
+            }
+            Removal::EverythingDespiteData(servers) => {
+                tracing::info!(workload = %reference, "removes the fields that lead to the data");
+                Removed::EverythingDespiteData(servers)
             }
             Removal::Agent(kept) => {
                 tracing::info!(workload = %reference, "removes the agent, and keeps the settings");

@@ -483,6 +483,8 @@ data:
     the preload script
   own-jobs.cjs: |
     the preload script
+  own-places.cjs: |
+    the preload script
   preload.cjs: |
     the preload script
   private-names.cjs: |

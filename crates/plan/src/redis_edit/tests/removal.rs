@@ -160,3 +160,25 @@ fn the_advice_names_the_place_of_a_client_that_has_never_followed() {
     world.preload_reports(&json!({ "kept": { "queue": { "client": client } } }));
     assert!(world.kept().advice.contains("Redis a:6379/3 for queue."));
 }
+
+#[test]
+fn the_own_places_are_kept_and_an_opt_out_warns_until_the_manifest_changes() {
+    let mut world = World::running(&json!({}));
+    let places = json!({ "cache": "image:6379/0" });
+    world.preload_reports(&json!({ "ownPlaces": places }));
+    let kept = world.kept();
+    assert_eq!(file(&kept, "boot.json")["adoption"]["ownPlaces"], places);
+
+    let warning = Removal::EverythingDespiteData("Redis a:6379/0".to_owned());
+    world.live()["metadata"]["annotations"] = json!({ "cabloy.io/inject": "false" });
+    assert_eq!(world.removal(None), warning);
+
+    // The workload now has the kept settings, and no agent.
+    world.observed.reports.clear();
+    let maps = &mut world.observed.config_maps;
+    maps.insert(kept.config_map.name_any(), kept.config_map.clone());
+    kept.fields.add_to(&mut world.live()["spec"]["template"]);
+    assert_eq!(world.removal(None), warning);
+    world.live()["spec"]["template"]["spec"]["containers"][0]["image"] = json!("shop:2");
+    assert_eq!(world.removal(None), Removal::Everything);
+}
