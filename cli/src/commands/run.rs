@@ -295,9 +295,10 @@ async fn follow(
                 Progress::Waiting => {}
                 Progress::Range(bar) => print(bar),
                 Progress::Runs { attempt, deadline } => {
-                    let until =
-                        deadline.map_or_default(|deadline| format!(", until {}", clock(deadline)));
-                    print(&format!("runs, attempt {attempt}{until}"));
+                    let limit = deadline.map_or_default(|deadline| {
+                        format!(", for at most {}", format::span(Timestamp::now(), deadline))
+                    });
+                    print(&format!("runs, attempt {attempt}{limit}"));
                 }
                 Progress::Done => {
                     if let Some(bar) = tracker.bar() {
