@@ -41,9 +41,15 @@ use tokio::{
 use tracing::{Instrument as _, Span};
 
 use self::poll_queue::{PollQueue, Target, leading_token};
-use crate::logging;
+use crate::{logging, permits::Permits};
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Maximum number of concurrent polls.
+const MAX_CONCURRENT_POLLS: usize = 32;
+
+/// Maximum number of concurrent polls in one namespace, so that no namespace delays the others.
+const MAX_CONCURRENT_POLLS_PER_NAMESPACE: usize = 8;
 
 /// Interval between two checks for due polls.
 const DUE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -138,7 +144,7 @@ impl AgentPoller {
             .instrument(span)
         });
         futures::stream::iter(polls)
-            .buffer_unordered(poll_queue::MAX_CONCURRENT_POLLS)
+            .buffer_unordered(MAX_CONCURRENT_POLLS)
             .collect()
             .await
     }
@@ -153,6 +159,10 @@ impl AgentPoller {
         on_change: impl Fn(&str, &str) + Send + Sync + 'static,
     ) {
         let on_change = Arc::new(on_change);
+        let permits = Arc::new(Permits::new(
+            MAX_CONCURRENT_POLLS,
+            MAX_CONCURRENT_POLLS_PER_NAMESPACE,
+        ));
         let mut polls = JoinSet::new();
         let mut clock = tokio::time::interval(DUE_CHECK_INTERVAL);
         clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -200,7 +210,9 @@ impl AgentPoller {
                 let on_change = on_change.clone();
                 let span = poll_span(&target);
                 let token = token_of(&target, &resources);
+                let permits = Arc::clone(&permits);
                 let task = async move {
+                    let _permit = permits.acquire(&target.cluster.0).await;
                     let answer = poll(target.address, token.as_ref()).await;
                     let jitter = rand::rng().random_range(0.8..1.2);
                     let now = Instant::now();

@@ -3,48 +3,113 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use kube::{Client, Config};
+use hyper::{Request, Response};
+use kube::{Client, Config, client::Body};
+use tower::BoxError;
 
-/// Timeout of a silent connection. It is longer than a watch, which the API server ends after 290 s.
-///
-/// kube has none by default. A request to a machine that is gone would block its resource forever, and a few such
-/// requests would block all resources, while the operator looks healthy.
+/// Timeout of a silent watch. The API server ends a healthy one after 290 s.
 const READ_TIMEOUT: Duration = Duration::from_mins(5);
+
+/// Deadline of a request. A webhook may take 30 s, and its refusal says more than our timeout.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Returns a client for the kubeconfig, or for the pod's service account.
 pub async fn connect() -> anyhow::Result<Client> {
     let failure = "no way to the API server is configured";
     let config = Config::infer().await.context(failure)?;
-    with_timeout(config).context(failure)
+    with_timeouts(config).context(failure)
 }
 
-fn with_timeout(mut config: Config) -> kube::Result<Client> {
+fn with_timeouts(mut config: Config) -> kube::Result<Client> {
     config.read_timeout = Some(READ_TIMEOUT);
     // Otherwise the idle time in the pool would count, and cut a watch short.
     config.reset_reader_on_write = true;
-    Client::try_from(config)
+    // kube would repeat a throttled request for minutes, in silence. Each caller has its own backoff.
+    config.default_retry = false;
+    Ok(with_deadline(Client::try_from(config)?, REQUEST_TIMEOUT))
+}
+
+/// Returns a client whose requests fail unless their whole answer arrives in time. A watch only has to begin in time.
+pub fn with_deadline(client: Client, timeout: Duration) -> Client {
+    let namespace = client.default_namespace().to_owned();
+    let service = tower::service_fn(move |request: Request<Body>| {
+        let answer = tokio::time::timeout(timeout, answer(client.clone(), request));
+        async move {
+            match answer.await {
+                Ok(answer) => answer.map_err(BoxError::from),
+                Err(_) => {
+                    let seconds = timeout.as_secs();
+                    Err(format!("the API server has not answered within {seconds} s").into())
+                }
+            }
+        }
+    });
+    Client::new(service, namespace)
+}
+
+async fn answer(client: Client, request: Request<Body>) -> kube::Result<Response<Body>> {
+    let query = request.uri().query().unwrap_or_default();
+    let is_watch = query.split('&').any(|part| part == "watch=true");
+    let response = client.send(request).await?;
+    if is_watch {
+        return Ok(response);
+    }
+    let (head, body) = response.into_parts();
+    Ok(Response::from_parts(
+        head,
+        body.collect_bytes().await?.into(),
+    ))
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::{io::AsyncReadExt as _, net::TcpListener, time};
+    use futures::TryStreamExt as _;
+    use k8s_openapi::api::core::v1::Pod;
+    use kube::api::{Api, WatchParams};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::{net::TcpListener, time};
 
     use super::*;
 
-    #[tokio::test]
-    async fn a_request_without_an_answer_fails_but_not_before_a_watch_would_end() {
-        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", server.local_addr().unwrap());
-        let client = with_timeout(Config::new(url.parse().unwrap())).unwrap();
-        let mut request = tokio::spawn(async move { client.apiserver_version().await });
-        let (mut connection, _) = server.accept().await.unwrap();
-        connection.read_u8().await.unwrap();
+    const HALF_AN_ANSWER: &str = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n{";
 
-        time::pause();
-        let early = time::timeout(Duration::from_secs(291), &mut request).await;
-        assert!(early.is_err(), "{early:?}");
-        let ended = time::timeout(Duration::from_mins(1), request).await;
-        let answer = ended.expect("the request still waits").unwrap();
-        assert!(answer.is_err(), "{answer:?}");
+    #[tokio::test]
+    async fn a_request_without_a_whole_answer_fails_and_a_silent_watch_lasts_until_its_usual_end() {
+        for (is_watch, sent, seconds) in [
+            (false, "", 40),
+            (false, HALF_AN_ANSWER, 40),
+            (true, "", 40),
+            (true, HALF_AN_ANSWER, 300),
+        ] {
+            let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let url = format!("http://{}", server.local_addr().unwrap());
+            let client = with_timeouts(Config::new(url.parse().unwrap())).unwrap();
+            let pods = Api::<Pod>::default_namespaced(client);
+            let (began, has_begun) = tokio::sync::oneshot::channel();
+            let mut request = tokio::spawn(async move {
+                if !is_watch {
+                    return pods.get("web").await.is_ok();
+                }
+                let Ok(events) = pods.watch(&WatchParams::default(), "0").await else {
+                    return false;
+                };
+                began.send(()).unwrap();
+                let first = Box::pin(events).try_next().await;
+                matches!(first, Ok(Some(_)))
+            });
+            let (mut connection, _) = server.accept().await.unwrap();
+            connection.read_u8().await.unwrap();
+            connection.write_all(sent.as_bytes()).await.unwrap();
+            if is_watch && !sent.is_empty() {
+                has_begun.await.unwrap();
+            }
+
+            time::pause();
+            let early = time::timeout(Duration::from_secs(seconds - 9), &mut request).await;
+            assert!(early.is_err(), "{is_watch} {sent}: {early:?}");
+            let ended = time::timeout(Duration::from_secs(20), request).await;
+            assert!(!ended.expect("the request still waits").unwrap());
+            time::resume();
+        }
     }
 }

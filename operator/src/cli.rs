@@ -10,7 +10,6 @@ use k8s_openapi::api::core::v1::ResourceRequirements;
 use kube::Api;
 use tokio::{
     signal::unix::{SignalKind, signal},
-    sync::Semaphore,
     task::JoinSet,
 };
 use tokio_util::sync::CancellationToken;
@@ -24,6 +23,7 @@ use crate::{
     helm_test::check,
     lease::LeaseLock,
     metrics::Metrics,
+    permits::Permits,
 };
 
 /// Runs `CabloyJS` apps on Kubernetes.
@@ -234,13 +234,14 @@ impl Run {
                 error = first_task_exit(&mut tasks) => return Err(error),
             }
         }
+        let concurrency = usize::from(self.concurrency);
         let shared = Arc::new(OperatorContext {
             client,
             settings: self.agent.into(),
             metrics,
             health,
-            permits: Semaphore::new(self.concurrency.into()),
-            concurrency: self.concurrency,
+            // A namespace whose requests hang leaves a quarter to the others.
+            permits: Permits::new(concurrency, (concurrency * 3 / 4).max(1)),
         });
         for namespace in scopes {
             let span =

@@ -196,7 +196,7 @@ async fn run_steps(
         if let Some(files) = block_in_place(|| build_requests(identity, requests, observed)) {
             let applied = apply::apply(client, &context.cache, identity, observed, files).await?;
             metrics.record_writes("objects", applied.writes);
-            status_writer::publish_job_events(identity, observed, context).await;
+            status_writer::publish_job_events(identity, observed, context);
         }
         let refused = status::Outcome::Refused(errors);
         status_writer::update_status(resource, identity, observed, &refused, context).await
@@ -241,8 +241,8 @@ async fn run_steps(
     // 6. status
     // Step 5 may have written a workload, and failed at the next one. A retry finds the first one unchanged, and has
     // no notice for it. So publish the notices before the error is returned.
-    status_writer::publish_notices(identity, &applied, context).await;
-    status_writer::publish_job_events(identity, &observed, context).await;
+    status_writer::publish_notices(identity, &applied, context);
+    status_writer::publish_job_events(identity, &observed, context);
     metrics.record_writes("objects", stopped?);
     let outcome = status::Outcome::Applied(&validated, &applied);
     let next =

@@ -20,6 +20,8 @@ use kube::{
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::api_client::with_deadline;
+
 /// Time without a change after which the Lease is free.
 const LEASE_DURATION: Duration = Duration::from_secs(15);
 
@@ -28,6 +30,9 @@ const RENEW_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Interval between two attempts to acquire or renew the Lease.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Timeout of one request. After a lost answer, the holder still has time for another attempt.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Lease, as seen by one replica.
 pub struct LeaseLock {
@@ -47,7 +52,7 @@ impl LeaseLock {
         let pod = std::env::var("HOSTNAME").unwrap_or_default();
         let holder = format!("{pod}_{:08x}", rand::rng().random::<u32>());
         Self {
-            api: Api::namespaced(client, namespace),
+            api: Api::namespaced(with_deadline(client, REQUEST_TIMEOUT), namespace),
             namespace: namespace.to_owned(),
             name: name.to_owned(),
             holder,
@@ -218,10 +223,12 @@ fn claim(before: LeaseSpec, holder: &str, now: Timestamp) -> LeaseSpec {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
     use std::sync::{Arc, Mutex};
 
     use hyper::Method;
     use serde_json::Value;
+    use tokio::time::timeout;
 
     use super::*;
     use crate::fake_api;
@@ -315,6 +322,25 @@ mod tests {
         holder.seen = before;
         holder.release().await;
         assert!(candidate().acquire_or_renew().await.unwrap());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_lost_answer_stops_neither_a_candidate_nor_the_holder() {
+        let (server, loses_next) = (api_server(), Arc::new(AtomicBool::new(true)));
+        let lose = Arc::clone(&loses_next);
+        let link = tower::service_fn(move |request| {
+            let (server, is_lost) = (server.clone(), lose.swap(false, Ordering::Relaxed));
+            async move {
+                if is_lost {
+                    std::future::pending::<()>().await;
+                }
+                server.send(request).await
+            }
+        });
+        let mut lock = LeaseLock::new(Client::new(link, "default"), "system", "operator");
+        assert!(timeout(LEASE_DURATION, lock.acquire()).await.is_ok());
+        loses_next.store(true, Ordering::Relaxed);
+        assert!(timeout(LEASE_DURATION * 2, lock.keep()).await.is_err());
     }
 
     #[test]

@@ -7,7 +7,7 @@
 //! * `watches` follows the objects of the cluster. `agent_poller` polls the agents, and `terminated_pods` finds pods
 //!   whose runs have no result. `observe` reads all of this once, for the command `cabloy`.
 //! * `signing` makes the keys that sign calls to the app.
-//! * `api_client` connects to the API server.
+//! * `api_client` connects to the API server, and `permits` keeps one namespace from taking all concurrent work.
 //! * `former` converts the objects and files that earlier releases have written.
 //! * `cli` has the flags. `lease` elects the active operator. `health_endpoints` and `metrics` report its state.
 //! * `logging` keeps repeated errors and the content of objects out of the log.
@@ -26,6 +26,7 @@ mod lease;
 mod logging;
 mod metrics;
 mod observe;
+mod permits;
 mod pod_events;
 mod serialized;
 mod signing;

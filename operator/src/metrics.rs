@@ -78,6 +78,9 @@ pub struct Metrics {
     ready: Gauge<f64, AtomicU64>,
     /// Numbers of all and of ready resources, by watched namespace.
     counts: Mutex<BTreeMap<Option<String>, (usize, usize)>>,
+    longest: Gauge<f64, AtomicU64>,
+    /// Age of the oldest open reconciliation, by watched namespace.
+    ages: Mutex<BTreeMap<Option<String>, Duration>>,
     states: InfoGauges<StateLabels>,
     problems: InfoGauges<ProblemLabels>,
 }
@@ -93,6 +96,8 @@ impl Default for Metrics {
             resources: Gauge::default(),
             ready: Gauge::default(),
             counts: Mutex::default(),
+            longest: Gauge::default(),
+            ages: Mutex::default(),
             states: InfoGauges::new(),
             problems: InfoGauges::new(),
         };
@@ -108,7 +113,7 @@ impl Metrics {
         registry.register("reconciles", "Reconciliations", self.reconciles.clone());
         registry.register(
             "failures",
-            "Reconciliations that failed, by error",
+            "Reconciliations and watches that failed, by error",
             self.failures.clone(),
         );
         registry.register_with_unit(
@@ -116,6 +121,12 @@ impl Metrics {
             "Duration of reconciliations",
             Unit::Seconds,
             self.duration.clone(),
+        );
+        registry.register_with_unit(
+            "longest_open_reconcile",
+            "Age of the oldest reconciliation that waits or runs",
+            Unit::Seconds,
+            self.longest.clone(),
         );
         registry.register(
             "writes",
@@ -150,8 +161,20 @@ impl Metrics {
         self.reconciles.inc();
         self.duration.observe(duration.as_secs_f64());
         if let Some(error) = failure {
-            self.failures.get_or_create(&[("error", error)]).inc();
+            self.record_failure(error);
         }
+    }
+
+    pub fn record_failure(&self, error: &'static str) {
+        self.failures.get_or_create(&[("error", error)]).inc();
+    }
+
+    /// Records the age of the oldest open reconciliation in a watched namespace.
+    pub fn set_longest_reconcile(&self, namespace: Option<&str>, age: Duration) {
+        let mut ages = self.ages.lock();
+        ages.insert(namespace.map(str::to_owned), age);
+        let longest = ages.values().max().copied().unwrap_or_default();
+        self.longest.set(longest.as_secs_f64());
     }
 
     /// Records the number of written objects of a kind.

@@ -9,7 +9,7 @@ mod prune;
 
 use std::{fmt::Debug, sync::Arc};
 
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::{
     NamespaceResourceScope,
     api::{
@@ -27,7 +27,7 @@ use kube::{
     },
 };
 use serde::Serialize;
-use tokio::sync::watch::error::RecvError;
+use tokio::sync::watch::{Receiver, Sender, error::RecvError};
 
 pub use self::packed_store::PackedStore;
 use self::parse::{Pruned, Watched};
@@ -62,7 +62,7 @@ pub struct Stores {
     /// Number of lists that have not been read yet.
     ///
     /// `Store::wait_until_ready` wakes only one of several waiting tasks.
-    pending_lists: tokio::sync::watch::Receiver<usize>,
+    pending_lists: Receiver<usize>,
 }
 
 impl Stores {
@@ -97,6 +97,8 @@ pub struct Watches {
     pub config_maps: Events<ConfigMap>,
     /// Changes of pods with injected fields.
     pub pods: Events<Pod>,
+    /// Changes when a watch has lost its position and has read a new list. Any object may have changed or gone.
+    pub relists: Receiver<()>,
 }
 
 /// Watches one namespace, or all namespaces if `namespace` is `None`.
@@ -106,22 +108,27 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
     let ours = || all().labels(CLUSTER_LABEL);
     let managed = all().labels(&format!("{MANAGED_BY}={FIELD_MANAGER},{CLUSTER_LABEL}"));
     let (reading, unread) = tokio::sync::watch::channel(0);
-    let reading = Arc::new(reading);
-    let (clusters, clusters_events) = reflect(
+    let (relisted, relists) = tokio::sync::watch::channel(());
+    let lists = Lists { reading, relisted };
+    let (clusters, mut writer) = reflector::store();
+    let stored = clusters.clone();
+    // The controller compares each event of a resource with the last one, so it must get the listed ones too.
+    let clusters_events = events(
         api(client, namespace),
         all().page_size(LARGE_OBJECTS_PAGE_SIZE),
-        &reading,
+        &lists,
+        move |event| writer.apply_watcher_event(event),
+        move || stored.state(),
     );
-    let (deployments, deployments_events) = reflect(api(client, namespace), all(), &reading);
-    let (stateful_sets, stateful_sets_events) = reflect(api(client, namespace), all(), &reading);
-    let (daemon_sets, daemon_sets_events) = reflect(api(client, namespace), all(), &reading);
+    let (deployments, deployments_events) = reflect(api(client, namespace), all(), &lists);
+    let (stateful_sets, stateful_sets_events) = reflect(api(client, namespace), all(), &lists);
+    let (daemon_sets, daemon_sets_events) = reflect(api(client, namespace), all(), &lists);
     let (replica_sets, replica_sets_events) =
-        reflect_packed(api(client, namespace), ours(), &reading);
+        reflect_packed(api(client, namespace), ours(), &lists);
     let (controller_revisions, controller_revisions_events) =
-        reflect_packed(api(client, namespace), ours(), &reading);
-    let (config_maps, config_maps_events) =
-        reflect_packed(api(client, namespace), managed, &reading);
-    let (pods, pods_events) = reflect(api(client, namespace), ours(), &reading);
+        reflect_packed(api(client, namespace), ours(), &lists);
+    let (config_maps, config_maps_events) = reflect_packed(api(client, namespace), managed, &lists);
+    let (pods, pods_events) = reflect(api(client, namespace), ours(), &lists);
     (
         Stores {
             clusters,
@@ -143,6 +150,7 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
             controller_revisions: controller_revisions_events,
             config_maps: config_maps_events,
             pods: pods_events,
+            relists,
         },
     )
 }
@@ -157,48 +165,54 @@ where
     }
 }
 
-/// Number of lists that have not been read yet.
-type PendingLists = Arc<tokio::sync::watch::Sender<usize>>;
+/// Takes the news about the lists of all watches.
+struct Lists {
+    /// Number of first lists that have not been read yet.
+    reading: Sender<usize>,
+    /// See [`Watches::relists`].
+    relisted: Sender<()>,
+}
 
-fn reflect<K>(
-    api: Api<Pruned<K>>,
-    config: watcher::Config,
-    reading: &PendingLists,
-) -> (Store<K>, Events<K>)
+fn reflect<K>(api: Api<Pruned<K>>, config: watcher::Config, lists: &Lists) -> (Store<K>, Events<K>)
 where
     K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
 {
     let (store, mut writer) = reflector::store();
     let write = move |event: &_| writer.apply_watcher_event(event);
-    (store, events(api, config, reading, write))
+    (store, events(api, config, lists, write, Vec::new))
 }
 
 fn reflect_packed<K>(
     api: Api<Pruned<K>>,
     config: watcher::Config,
-    reading: &PendingLists,
+    lists: &Lists,
 ) -> (PackedStore<K>, Events<K>)
 where
-    K: Watched<DynamicType = ()> + Clone + Debug + Send + 'static,
+    K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
     K: Serialize,
 {
     let store = PackedStore::default();
     let write = store.writer();
-    (store, events(api, config, reading, write))
+    (store, events(api, config, lists, write, Vec::new))
 }
 
 /// Watches objects, and returns each change after `write` has stored it.
+///
+/// A store gets the objects of a list only after its last page. A reconciliation before that would not find them, and
+/// nothing would repeat it. So at the end of a list, the stream returns the objects of `listed` instead.
 fn events<K>(
     api: Api<Pruned<K>>,
     config: watcher::Config,
-    reading: &PendingLists,
+    lists: &Lists,
     write: impl FnMut(&watcher::Event<K>) + Send + 'static,
+    listed: impl Fn() -> Vec<Arc<K>> + Send + 'static,
 ) -> Events<K>
 where
-    K: Watched<DynamicType = ()> + Clone + Debug + Send + 'static,
+    K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
 {
-    reading.send_modify(|unread| *unread += 1);
-    let mut reading = Some(reading.clone());
+    lists.reading.send_modify(|unread| *unread += 1);
+    let mut reading = Some(lists.reading.clone());
+    let relisted = lists.relisted.clone();
     let mut events = watcher(api, config)
         .default_backoff()
         .map_ok(Pruned::unwrap_event)
@@ -213,20 +227,32 @@ where
                 let kind = K::kind(&()).into_owned();
                 tracing::warn!(kind, %error, "cannot be watched");
             }
-            // The store contains the first list now.
-            if matches!(event, Ok(watcher::Event::InitDone))
-                && let Some(reading) = reading.take()
-            {
-                tracing::debug!("has read the first list");
-                reading.send_modify(|unread| *unread -= 1);
+            if matches!(event, Ok(watcher::Event::InitDone)) {
+                if let Some(reading) = reading.take() {
+                    tracing::debug!("has read the first list");
+                    reading.send_modify(|unread| *unread -= 1);
+                } else {
+                    tracing::debug!("has read a new list");
+                    relisted.send_replace(());
+                }
             }
         })
-        .touched_objects()
+        .map_ok(move |event| {
+            let changed = match event {
+                watcher::Event::Apply(object) | watcher::Event::Delete(object) => {
+                    vec![Arc::new(object)]
+                }
+                watcher::Event::Init | watcher::Event::InitApply(_) => Vec::new(),
+                watcher::Event::InitDone => listed(),
+            };
+            stream::iter(changed).map(|object| Ok(Arc::unwrap_or_clone(object)))
+        })
+        .try_flatten()
         .boxed();
 
     // `Instrument` exists only for futures, so each poll of the stream enters the span.
     let span = tracing::info_span!("watch", kind = %K::kind(&()));
-    futures::stream::poll_fn(move |task| span.in_scope(|| events.poll_next_unpin(task))).boxed()
+    stream::poll_fn(move |task| span.in_scope(|| events.poll_next_unpin(task))).boxed()
 }
 
 #[cfg(test)]
@@ -250,6 +276,28 @@ mod tests {
 
         fn flush(&mut self) -> io::Result<()> {
             Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_listed_resource_is_announced_only_when_the_store_has_it() {
+        let pages = Arc::new(Mutex::new(vec![("last", ""), ("first", "more")]));
+        let client = fake_api::client(move |_, _, _| {
+            let Some((name, next)) = pages.lock().unwrap().pop() else {
+                return fake_api::failure(500, "no watch");
+            };
+            let item =
+                serde_json::json!({"metadata": {"name": name, "namespace": "prod"}, "spec": {}});
+            let metadata = serde_json::json!({"resourceVersion": "1", "continue": next});
+            (
+                200,
+                serde_json::json!({"metadata": metadata, "items": [item]}),
+            )
+        });
+        let (stores, mut watches) = watch(&client, None);
+        for _ in 0..2 {
+            watches.clusters.next().await.unwrap().unwrap();
+            assert_eq!(stores.clusters.len(), 2);
         }
     }
 

@@ -39,12 +39,6 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout after which a leader that has resigned no longer counts as the leader, even if no successor is known.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// Maximum number of concurrent polls.
-pub const MAX_CONCURRENT_POLLS: usize = 32;
-
-/// Maximum number of concurrent polls in one namespace, so that no namespace delays the others.
-const MAX_CONCURRENT_POLLS_PER_NAMESPACE: usize = 8;
-
 /// Namespace and name of a resource.
 pub type ClusterKey = (String, String);
 
@@ -117,6 +111,7 @@ impl Ranked {
 /// Agent that leads a resource, with its last answer.
 struct Leader {
     pod: String,
+    uid: String,
     answer: Arc<AgentStatus>,
     expires: Instant,
 }
@@ -171,14 +166,8 @@ impl PollQueue {
         }
     }
 
-    /// Returns the agents to poll now. They count as being polled until [`Self::record`].
+    /// Returns the agents to poll now, the longest due first. They count as being polled until [`Self::record`].
     pub fn take_due(&mut self, now: Instant) -> Vec<Target> {
-        let mut polling: HashMap<String, usize> = HashMap::new();
-        for state in self.agents.values().filter(|state| state.is_polling) {
-            *polling.entry(state.target.cluster.0.clone()).or_default() += 1;
-        }
-        let mut free = MAX_CONCURRENT_POLLS.saturating_sub(polling.values().sum());
-
         let mut due: Vec<_> = self
             .agents
             .values_mut()
@@ -186,17 +175,11 @@ impl PollQueue {
             .collect();
         due.sort_unstable_by_key(|state| state.due);
 
-        let mut taken = Vec::new();
-        for state in due {
-            let in_namespace = polling.entry(state.target.cluster.0.clone()).or_default();
-            if free > 0 && *in_namespace < MAX_CONCURRENT_POLLS_PER_NAMESPACE {
-                free -= 1;
-                *in_namespace += 1;
-                state.is_polling = true;
-                taken.push(state.target.clone());
-            }
-        }
-        taken
+        let take = |state: &mut PollState| {
+            state.is_polling = true;
+            state.target.clone()
+        };
+        due.into_iter().map(take).collect()
     }
 
     /// Records the result of a poll, and returns whether it has changed. `jitter` is a factor close to 1.
@@ -274,6 +257,7 @@ impl PollQueue {
             target.cluster.clone(),
             Leader {
                 pod: target.name.clone(),
+                uid: target.uid.clone(),
                 answer,
                 expires: now + LEADER_TIMEOUT,
             },
@@ -283,7 +267,13 @@ impl PollQueue {
 
     /// Removes leaders that have not answered in time, and returns their resources.
     pub fn expire_leaders(&mut self, now: Instant) -> Vec<ClusterKey> {
-        let is_expired = |leader: &mut Leader| leader.expires <= now;
+        // Behind many silent agents, a leader may wait long for its next poll. That is no news about it.
+        let only_waits = |state: &PollState| {
+            state.failures == 0 && state.answer.as_deref().and_then(leading_token).is_some()
+        };
+        let is_expired = |leader: &mut Leader| {
+            leader.expires <= now && !self.agents.get(&leader.uid).is_some_and(only_waits)
+        };
         self.leaders
             .extract_if(|_, leader| is_expired(leader))
             .map(|(cluster, _)| cluster)
@@ -521,28 +511,18 @@ mod tests {
     }
 
     #[test]
-    fn unreachable_agents_of_one_namespace_delay_no_other() {
+    fn a_leader_counts_as_gone_only_after_a_poll_of_it_has_failed() {
         let mut queue = PollQueue::default();
         let now = Instant::now();
-        let mut pods: Vec<_> = (0..10)
-            .flat_map(|cluster| {
-                let mut pods = targets("walled", 20);
-                for pod in &mut pods {
-                    pod.uid = format!("{cluster}-{}", pod.uid);
-                    pod.cluster.1 = format!("shop-{cluster}");
-                }
-                pods
-            })
-            .collect();
-        pods.push(Target {
-            uid: "other".into(),
-            ..target("prod", 0, "a")
-        });
-        queue.select(pods, now);
-        let first = queue.take_due(now);
-        assert_eq!(first.len(), MAX_CONCURRENT_POLLS_PER_NAMESPACE + 1);
-        assert!(first.iter().any(|pod| pod.uid == "other"));
+        let pods = targets("prod", 20);
+        queue.select(pods.clone(), now);
+        assert_eq!(queue.take_due(now).len(), 20);
         assert!(queue.take_due(now).is_empty(), "until one of them is done");
+        queue.record(&pods[0], Ok(answer(true, 3, "web-0")), now, 1.0);
+        let later = now + LEADER_TIMEOUT * 3;
+        assert_matches!(queue.expire_leaders(later)[..], []);
+        queue.record(&pods[0], Err("no answer".to_owned()), later, 1.0);
+        assert_eq!(queue.expire_leaders(later), [pods[0].cluster.clone()]);
     }
 
     #[test]

@@ -23,7 +23,7 @@ use kube::{
     api::{Patch, PatchParams},
     core::PartialObjectMeta,
     runtime::{
-        events::{Event, EventType, Recorder},
+        events::{Event, EventType},
         reflector::Store,
     },
 };
@@ -150,7 +150,7 @@ pub struct Cleanup {
     pub agents: AgentPoller,
     /// Resources that exist or have existed.
     pub seen: SeenResources,
-    pub recorder: Recorder,
+    pub events: events::Publisher,
     /// Start of the watches.
     pub started: Timestamp,
 }
@@ -193,7 +193,7 @@ impl Cleanup {
                 .await
             {
                 is_done = false;
-                self.report(&orphan, &error).await;
+                self.report(&orphan, &error);
             }
         }
         for (cluster, name) in unused_config_maps(&self.stores, &self.seen) {
@@ -329,13 +329,13 @@ impl Cleanup {
         };
         let removed = release.run().await?;
         if let Some(event) = events::release_event(&orphan.workload, &removed, cause) {
-            self.publish(orphan, &event).await;
+            self.publish(orphan, event);
         }
         Ok(removed)
     }
 
     /// Reports a failure in an Event of the workload, because the resource does not exist any more.
-    async fn report(&self, orphan: &Orphan, error: &Error) {
+    fn report(&self, orphan: &Orphan, error: &Error) {
         let Orphan {
             cluster, workload, ..
         } = orphan;
@@ -349,17 +349,17 @@ impl Cleanup {
         let event = Event {
             type_: EventType::Warning,
             reason: "CleanupFailed".to_owned(),
-            note: Some(events::truncate_note(format!(
+            note: Some(format!(
                 "CabloyCluster {} was deleted, but its fields are still here: {error}",
                 cluster.name
-            ))),
+            )),
             action: "Cleanup".to_owned(),
             secondary: None,
         };
-        self.publish(orphan, &event).await;
+        self.publish(orphan, event);
     }
 
-    async fn publish(&self, orphan: &Orphan, event: &Event) {
+    fn publish(&self, orphan: &Orphan, event: Event) {
         let Orphan {
             cluster,
             workload,
@@ -374,9 +374,7 @@ impl Cleanup {
             uid: Some(uid.clone()),
             ..ObjectReference::default()
         };
-        if let Err(error) = self.recorder.publish(event, &regarding).await {
-            tracing::warn!(%error, reason = event.reason, "an Event could not be published");
-        }
+        self.events.publish(event, regarding);
     }
 }
 

@@ -1,24 +1,23 @@
 //! State that reconciliations share.
 
 use super::apply::{self, WriteCache};
-use super::events::ReportedFailures;
+use super::events::{Publisher, ReportedFailures};
 use super::removal_tracker::RemovalTracker;
 use super::requeue::Pace;
 use crate::agent_poller::AgentPoller;
 use crate::health_endpoints::ServerState;
 use crate::metrics::Metrics;
+use crate::permits::Permits;
 use crate::serialized::Serialized;
 use crate::watches::Stores;
 use cabloy_crds::resource::status::CabloyClusterStatus;
 use cabloy_plan::ValidationError;
 use cabloy_plan::{ClusterRef, ObservedState, Settings, emptied_list};
 use kube::Client;
-use kube::runtime::events::Recorder;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Instant;
-use tokio::sync::Semaphore;
 
 /// State that all watched namespaces share.
 pub struct OperatorContext {
@@ -29,15 +28,15 @@ pub struct OperatorContext {
     /// Readiness of the operator.
     pub health: ServerState,
     /// Limits the concurrent reconciliations in all namespaces together.
-    pub permits: Semaphore,
-    /// Maximum number of concurrent reconciliations in each watched namespace.
-    pub concurrency: u16,
+    pub permits: Permits,
 }
 
 /// State of a resource between its reconciliations.
 #[derive(Default)]
 pub(super) struct ResourceState {
     pub pace: Pace,
+    /// Time since which a reconciliation waits for its permit, or runs.
+    pub open_since: Option<Instant>,
     /// Last generation that was checked against the schema, and its errors.
     pub schema_errors: Option<(i64, Vec<ValidationError>)>,
     /// Status that was last written, and the time of the write.
@@ -56,7 +55,7 @@ pub(super) struct Context {
     pub stores: Stores,
     pub agents: AgentPoller,
     pub cache: WriteCache,
-    pub recorder: Recorder,
+    pub events: Publisher,
     pub waiting_deploys: super::waiting_deploys::WaitingDeploys,
     /// State of each resource, by UID.
     pub resources: Mutex<HashMap<String, ResourceState>>,

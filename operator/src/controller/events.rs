@@ -1,9 +1,10 @@
 //! Events of a resource, which `kubectl describe` shows.
 //!
 //! A changed condition is reported with its message. `status.rs` writes the messages, and `status/agents.rs` that of a
-//! missing leader.
+//! missing leader. No Event has text of the app: many accounts may list Events, and exporters send them to chats.
 
 mod failures;
+mod publisher;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -19,7 +20,8 @@ use cabloy_model::syntax::job_pattern::JobPattern;
 use cabloy_model::syntax::one_line::one_line;
 use kube::runtime::events::{Event, EventType};
 
-pub use self::failures::{FailureEvent, ReportedFailures};
+pub use self::failures::{FailureEvent, ReportedFailures, without_app_text};
+pub use self::publisher::Publisher;
 use crate::controller::apply::removal::Removed;
 use cabloy_plan::{ObservedState, WorkloadNotice, WorkloadRef};
 
@@ -73,7 +75,10 @@ pub fn workload_event(
                 "{reference}: the operator has added a revision, so a plain undo \
                  stays on this release"
             ]
-            .suggesting("to go back, unless it has raised a fileVersion", undo)
+            .suggesting(
+                "to go back, if the earlier release can use the present database",
+                undo,
+            )
             .written_for(place)
             .to_string();
             return Some(change_event(
@@ -128,6 +133,19 @@ pub fn release_event(reference: &WorkloadRef, removed: &Removed, cause: &str) ->
             "Cleanup",
             advice.clone(),
         )),
+        Removed::EverythingDespiteData(servers) => {
+            let note = format!(
+                "{reference}: the operator has removed the Redis configuration, because {cause}. \
+                 The app's own settings have led elsewhere, so unless you have corrected them, it \
+                 now runs without its data on {servers}"
+            );
+            Some(change_event(
+                EventType::Warning,
+                "FieldsRemoved".into(),
+                "Cleanup",
+                note,
+            ))
+        }
         Removed::Everything => {
             let note = format!(
                 "{reference}: the operator has removed the agent and the Redis configuration, \
@@ -188,7 +206,7 @@ pub fn removed_run_events(
             let tick = run.last_tick.as_ref()?;
             let name = &run.name;
             let (type_, result) = match &run.message {
-                Some(message) => (EventType::Warning, message.as_str()),
+                Some(_) => (EventType::Warning, "it has failed or has no result"),
                 None => (EventType::Normal, "done"),
             };
             let note = format!("{name} was renamed or removed during its run of {tick}: {result}");
@@ -271,7 +289,7 @@ pub fn incident_events(
         let is_incident = kind.source() == Source::Operator && kind.has(Trait::Urgent);
         let mut reported = before.iter().flat_map(|before| &before.problems);
         if is_incident && !reported.any(|known| known.message == finding.message) {
-            let note = finding.message.to_string();
+            let note = finding.message.redacted("").to_string();
             events.push(change_event(
                 EventType::Warning,
                 kind.to_string(),
@@ -321,8 +339,7 @@ pub fn redlock_move_change(
 }
 
 /// Shortens a note to the maximum length.
-#[must_use]
-pub fn truncate_note(mut note: String) -> String {
+fn truncate_note(mut note: String) -> String {
     if note.len() > MAX_NOTE {
         let end = note.floor_char_boundary(MAX_NOTE - '…'.len_utf8());
         note.truncate(end);

@@ -3,18 +3,17 @@
 use super::apply::WriteCache;
 use super::cleanup::{Cleanup, SeenResources};
 use super::context::{Context, OperatorContext};
+use super::events::Publisher;
 use super::requeue::{CONFLICT_RETRY, Requeue, backoff};
-use super::triggers::{Cause, Trigger, batched, controller};
+use super::triggers::{Cause, Trigger, batched, controller, resync};
 use super::{Error, reconcile_steps, status_writer};
 use crate::agent_poller::AgentPoller;
 use crate::watches::watch;
 use cabloy_model::condition::ConditionStatus;
-use cabloy_model::object_names::FIELD_MANAGER;
 use cabloy_plan::{ClusterRef, StoredCluster};
 use futures::{StreamExt as _, TryStreamExt as _};
 use kube::Resource;
 use kube::runtime::controller::Action;
-use kube::runtime::events::{Recorder, Reporter};
 use kube::runtime::reflector::ObjectRef;
 use rand::RngExt as _;
 use std::collections::HashSet;
@@ -34,6 +33,12 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(5);
 /// namespace, so it would wait forever.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Time after which the log names a reconciliation that has not ended. It is longer than one request may take.
+const SLOW_RECONCILIATION: Duration = Duration::from_mins(1);
+
+/// Time for the Events that still wait at a shutdown.
+const LAST_EVENTS: Duration = Duration::from_secs(3);
+
 /// Reconciles the resources of one namespace, or of all, until `shutdown`.
 ///
 /// Finishes the running reconciliations before it returns.
@@ -52,10 +57,6 @@ pub async fn run(
             move |cluster| seen.observe(cluster)
         })
         .boxed();
-    let reporter = Reporter {
-        controller: FIELD_MANAGER.into(),
-        instance: std::env::var("HOSTNAME").ok(),
-    };
     let agents = AgentPoller::default();
     let (trigger, triggered) = mpsc::unbounded_channel();
     let trigger = Trigger(trigger);
@@ -70,19 +71,20 @@ pub async fn run(
         .clone()
         .run(stores.pods.clone(), stores.clusters.clone(), on_change)
         .instrument(tracing::info_span!("agents"));
-    let recorder = Recorder::new(client.clone(), reporter);
+    let (events, publishing) = Publisher::new(&client);
+    let publishing = tokio::spawn(publishing);
     let cleaning = Cleanup {
         client,
         stores: stores.clone(),
         agents: agents.clone(),
         seen,
-        recorder: recorder.clone(),
+        events: events.clone(),
         started: jiff::Timestamp::now(),
     }
     .run()
     .instrument(tracing::info_span!("cleanup"));
     let context = Arc::new(Context {
-        recorder,
+        events,
         resources: parking_lot::Mutex::default(),
         cache: WriteCache::default(),
         waiting_deploys: super::waiting_deploys::WaitingDeploys::default(),
@@ -103,7 +105,8 @@ pub async fn run(
             }
         }
     };
-    let reconciling = controller(&shared, stores, watches, &agents, trigger)
+    let resyncing = resync(stores.clusters.clone(), trigger.clone());
+    let reconciling = controller(stores, watches, &agents, trigger)
         .reconcile_on(batched(triggered))
         .graceful_shutdown_on(shutdown.cancelled_owned())
         .run(
@@ -118,6 +121,9 @@ pub async fn run(
             if let Err(error) = outcome {
                 // `reconcile` reports its own failures. This error comes from the watches.
                 tracing::debug!(%error, "the controller met with an error");
+                if matches!(error, kube::runtime::controller::Error::QueueError(_)) {
+                    shared.metrics.record_failure("Watch");
+                }
             }
         });
     // Only the controller handles `shutdown`. The other tasks stop with it.
@@ -127,6 +133,10 @@ pub async fn run(
         () = polling => {}
         () = counting => {}
         () = cleaning => {}
+        () = resyncing => {}
+    }
+    if tokio::time::timeout(LAST_EVENTS, publishing).await.is_err() {
+        tracing::warn!("ends before all Events are published");
     }
 }
 
@@ -152,6 +162,7 @@ async fn report_readiness_and_metrics(context: Arc<Context>, namespace: Option<S
 
     loop {
         count_resources(&context, namespace.as_deref());
+        report_progress(&context, namespace.as_deref());
         tokio::time::sleep(COUNT_INTERVAL).await;
     }
 }
@@ -183,11 +194,8 @@ async fn reconcile(resource: Arc<StoredCluster>, context: Arc<Context>) -> Resul
         return Ok(Requeue::new(cooldown, reason).into_action());
     }
 
-    if context.shared.permits.available_permits() == 0 {
-        tracing::debug!("waits: the limit of concurrent reconciliations is reached");
-    }
-    // The semaphore is never closed.
-    let _permit = context.shared.permits.acquire().await;
+    context.state(&identity).open_since = Some(Instant::now());
+    let _permit = context.shared.permits.acquire(&identity.namespace).await;
     tracing::debug!("the reconciliation starts");
     let started = Instant::now();
     let result = Box::pin(reconcile_steps(&resource, &identity, &context)).await;
@@ -219,6 +227,7 @@ async fn reconcile(resource: Arc<StoredCluster>, context: Arc<Context>) -> Resul
             }
         }
     }
+    context.state(&identity).open_since = None;
     result
 }
 
@@ -266,6 +275,26 @@ fn count_resources(context: &Context, namespace: Option<&str>) {
     context
         .resources()
         .retain(|uid, _| existing.contains(uid.as_str()));
+}
+
+/// Reports for how long the oldest reconciliation has been open, with its wait for a permit.
+fn report_progress(context: &Context, namespace: Option<&str>) {
+    let ages: Vec<_> = context
+        .resources()
+        .values()
+        .filter_map(|state| Some(state.open_since?.elapsed()))
+        .collect();
+    let longest = ages.iter().max().copied().unwrap_or_default();
+    let metrics = &context.shared.metrics;
+    metrics.set_longest_reconcile(namespace, longest);
+    if longest > SLOW_RECONCILIATION {
+        let (open, seconds) = (ages.len(), longest.as_secs());
+        tracing::warn!(
+            open,
+            seconds,
+            "reconciliations make no progress: check the API server and its webhooks"
+        );
+    }
 }
 
 fn is_ready(cluster: &StoredCluster) -> bool {

@@ -17,7 +17,7 @@ pub(super) const CONFLICT_RETRY: Duration = Duration::from_millis(100);
 const MAX_BACKOFF: Duration = Duration::from_mins(2);
 
 /// Interval between two reconciliations if no event arrives.
-const RESYNC: Duration = Duration::from_mins(10);
+pub(super) const RESYNC: Duration = Duration::from_mins(10);
 
 /// Interval between two attempts while a person has to act. The operator does not watch everything that they may
 /// correct.
@@ -77,6 +77,9 @@ impl Requeue {
     /// Logs the decision, and converts it for kube.
     pub(super) fn into_action(self) -> Action {
         let Self { delay, reason } = self;
+        if delay >= RESYNC {
+            return Action::await_change();
+        }
         tracing::debug!(?delay, reason, "schedules the next reconciliation");
         Action::requeue(delay)
     }

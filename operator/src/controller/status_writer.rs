@@ -92,7 +92,7 @@ pub(super) async fn update_status(
     );
     context.state(identity).problems = problems;
     status_log::moves(&status);
-    publish_failures(identity, before.as_ref(), &status, context).await;
+    publish_failures(identity, before.as_ref(), &status, observed, context);
     write_status(identity, status, changes, before, context).await
 }
 
@@ -145,7 +145,7 @@ async fn write_status(
     }
 
     for change in changes {
-        publish(identity, events::condition_event(change), context).await;
+        publish(identity, events::condition_event(change), context);
     }
     let restored = events::restored_schedules_note(before.as_ref(), &status)
         .map(|note| ("SchedulePutBack", note, "GuardSchedules"));
@@ -153,12 +153,12 @@ async fn write_status(
         .map(|(reason, note)| (reason, note, "MoveRedlock"));
     for (reason, note, action) in restored.into_iter().chain(moved) {
         let event = change_event(EventType::Normal, reason.to_owned(), action, note);
-        publish(identity, event, context).await;
+        publish(identity, event, context);
     }
     let removed_runs = events::removed_run_events(before.as_ref(), &status);
     let incidents = events::incident_events(before.as_ref(), &status);
     for event in removed_runs.into_iter().chain(incidents) {
-        publish(identity, event, context).await;
+        publish(identity, event, context);
     }
 
     patch_status(&context.shared.client, identity, &status).await?;
@@ -170,13 +170,13 @@ async fn write_status(
 }
 
 /// Reports the removals and cancellations of jobs whose receipts the agents' file has just got.
-pub(super) async fn publish_job_events(
+pub(super) fn publish_job_events(
     identity: &ClusterRef,
     observed: &ObservedState,
     context: &Context,
 ) {
     for event in events::job_events(observed) {
-        publish(identity, event, context).await;
+        publish(identity, event, context);
     }
 }
 
@@ -198,22 +198,24 @@ pub(super) async fn not_reconciled(
         .map(|before| status::with_current_schedules(identity, &observed, before, now));
     let (status, changes) =
         status::not_reconciled(identity, why, reason, message, current.as_ref(), now);
-    publish_failures(identity, before.as_ref(), &status, context).await;
+    publish_failures(identity, before.as_ref(), &status, &observed, context);
     write_status(identity, status, changes, before, context).await
 }
 
 /// Publishes Events about failed schedules and startup tasks.
-async fn publish_failures(
+fn publish_failures(
     identity: &ClusterRef,
     before: Option<&CabloyClusterStatus>,
     status: &CabloyClusterStatus,
+    observed: &ObservedState,
     context: &Context,
 ) {
+    let status = events::without_app_text(status, observed.leader.as_deref());
     let failures = context
         .state(identity)
         .reported_failures
         .get_or_insert_with(|| ReportedFailures::new(before, Timestamp::now()))
-        .new_failures(status, Instant::now());
+        .new_failures(&status, Instant::now());
     for FailureEvent {
         reason,
         action,
@@ -227,16 +229,12 @@ async fn publish_failures(
             action,
             secondary: None,
         };
-        publish(identity, event, context).await;
+        publish(identity, event, context);
     }
 }
 
 /// Publishes Events about changes of workloads and moves that no condition shows.
-pub(super) async fn publish_notices(
-    identity: &ClusterRef,
-    applied: &apply::Applied,
-    context: &Context,
-) {
+pub(super) fn publish_notices(identity: &ClusterRef, applied: &apply::Applied, context: &Context) {
     for (reference, outcome) in &applied.workloads {
         let apply::WorkloadOutcome::Applied { notes, .. } = outcome else {
             continue;
@@ -245,13 +243,13 @@ pub(super) async fn publish_notices(
             let Some(event) = events::workload_event(reference, notice, &identity.place()) else {
                 continue;
             };
-            publish(identity, event, context).await;
+            publish(identity, event, context);
         }
     }
     for (reference, removed) in &applied.released {
         let cause = "workloads does not list it, or its annotation forbids them";
         if let Some(event) = events::release_event(reference, removed, cause) {
-            publish(identity, event, context).await;
+            publish(identity, event, context);
         }
     }
     for notice in &applied.moves.notices {
@@ -261,12 +259,11 @@ pub(super) async fn publish_notices(
             EventType::Normal
         };
         let event = change_event(type_, notice.reason.into(), "MoveData", notice.note.clone());
-        publish(identity, event, context).await;
+        publish(identity, event, context);
     }
 }
 
-/// Publishes an Event. A lost Event does not fail the reconciliation.
-async fn publish(identity: &ClusterRef, event: Event, context: &Context) {
+fn publish(identity: &ClusterRef, event: Event, context: &Context) {
     let regarding = ObjectReference {
         api_version: Some(CabloyCluster::api_version(&()).into_owned()),
         kind: Some(CabloyCluster::kind(&()).into_owned()),
@@ -275,13 +272,7 @@ async fn publish(identity: &ClusterRef, event: Event, context: &Context) {
         uid: Some(identity.uid.clone()),
         ..ObjectReference::default()
     };
-    let event = Event {
-        note: event.note.map(events::truncate_note),
-        ..event
-    };
-    if let Err(error) = context.recorder.publish(&event, &regarding).await {
-        tracing::warn!(%error, reason = event.reason, "an Event could not be published");
-    }
+    context.events.publish(event, regarding);
 }
 
 async fn patch_status(

@@ -11,12 +11,12 @@ use cabloy_model::object_names::{CLAIMED_BY, CLUSTER_LABEL};
 use cabloy_plan::{StoredCluster, WorkloadRef};
 use futures::{Stream, StreamExt as _};
 use kube::runtime::controller::{Config, Controller};
-use kube::runtime::reflector::ObjectRef;
+use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::{Predicate as _, WatchStreamExt as _, predicates};
 use kube::{Resource, ResourceExt as _};
 use tokio::sync::mpsc;
 
-use super::context::OperatorContext;
+use super::requeue::RESYNC;
 use crate::agent_poller::AgentPoller;
 use crate::watches::{Stores, Watches};
 
@@ -27,7 +27,6 @@ pub(super) const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) const DEBOUNCE: Duration = Duration::from_millis(10);
 
 pub(super) fn controller(
-    shared: &OperatorContext,
     stores: Stores,
     watches: Watches,
     agents: &AgentPoller,
@@ -42,12 +41,14 @@ pub(super) fn controller(
     let on_stateful_set = trigger.by_workload(&stores, WorkloadKind::StatefulSet);
     let on_daemon_set = trigger.by_workload(&stores, WorkloadKind::DaemonSet);
     let agents = agents.clone();
+    let relists = futures::stream::unfold(watches.relists, async |mut relists| {
+        relists.changed().await.ok()?;
+        Some(((), relists))
+    });
     Controller::for_stream(clusters, stores.clusters)
-        .with_config(
-            Config::default()
-                .concurrency(shared.concurrency)
-                .debounce(DEBOUNCE),
-        )
+        // A limit here would let one namespace fill all places while it waits for the permits.
+        .with_config(Config::default().debounce(DEBOUNCE))
+        .reconcile_all_on(relists)
         .watches_stream(watches.deployments, on_deployment)
         .watches_stream(watches.stateful_sets, on_stateful_set)
         .watches_stream(watches.daemon_sets, on_daemon_set)
@@ -60,8 +61,27 @@ pub(super) fn controller(
         })
 }
 
+/// Triggers each resource once in [`RESYNC`], so that no lost event lasts. The triggers are spread over that time.
+pub(super) async fn resync(clusters: Store<StoredCluster>, trigger: Trigger) {
+    loop {
+        let all: Vec<_> = clusters
+            .state()
+            .iter()
+            .map(|cluster| ObjectRef::from_obj(&**cluster))
+            .collect();
+        let pause = RESYNC / u32::try_from(all.len() + 1).unwrap_or(u32::MAX);
+        for cluster in all {
+            tokio::time::sleep(pause).await;
+            trigger.send([cluster], &Cause::Resync);
+        }
+        tokio::time::sleep(pause).await;
+    }
+}
+
 /// Reason of a trigger, for the log.
 pub(super) enum Cause<'a> {
+    /// Its turn has come.
+    Resync,
     /// The agents report a change.
     Agents,
     /// A related object has changed.
@@ -83,6 +103,7 @@ impl<'a> Cause<'a> {
 impl fmt::Display for Cause<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Resync => formatter.write_str("periodic resync"),
             Self::Agents => formatter.write_str("the state of agents has changed"),
             Self::Object { kind, name } => write!(formatter, "{kind} {name} has changed"),
         }

@@ -118,7 +118,7 @@ async fn failures_become_aggregated_events() {
         })))
         .await;
     stage.await_agent("deployment", "web").await;
-    let apps = Apps::answering(Answer::Status(500));
+    let apps = Apps::answering(Answer::Text(500, "Duplicate entry mei@example.com".into()));
     let pod = RunningPod::start(&stage, &apps).await;
     let expected = [
         ("RunSchedule/often", "TickFailed"),
@@ -164,6 +164,12 @@ async fn failures_become_aggregated_events() {
             .contains("ServerError"),
         "{all:?}"
     );
+    let [all, shop] = [
+        json!(stage.list("event").await),
+        stage.get("cabloycluster", "shop").await,
+    ];
+    assert!(shop["status"].to_string().contains("mei@"), "{shop}");
+    assert!(!all.to_string().contains("mei@"), "{all}");
     // The status follows half a minute later at most.
     until(
         "the status to count many failures",

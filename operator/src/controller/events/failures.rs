@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use cabloy_crds::resource::status::{CabloyClusterStatus, ScheduleStatus, StartupStatus};
 use cabloy_model::finished_run::ReportedVerdict;
 use cabloy_model::problem::ProblemKind;
-use cabloy_model::reports::agent_status::StartupState;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use jiff::Timestamp;
 
 /// Minimum interval between two reports for a resource. Failures in between are combined.
@@ -214,6 +214,37 @@ impl ReportedFailures {
             .map(|(name, task)| (name, task.revision.clone()))
             .collect();
         new
+    }
+}
+
+/// Returns the schedules and startup tasks of a status, for [`ReportedFailures::new_failures`].
+///
+/// The status has the error of a run as plain text. Only the leader's report says which part the app has written.
+#[must_use]
+pub fn without_app_text(
+    status: &CabloyClusterStatus,
+    leader: Option<&AgentStatus>,
+) -> CabloyClusterStatus {
+    let mut schedules = status.schedules.clone();
+    for schedule in schedules.iter_mut().filter(|known| known.message.is_some()) {
+        let last = leader
+            .into_iter()
+            .flat_map(AgentStatus::all_schedules)
+            .find(|report| report.name == schedule.name)
+            .and_then(|report| report.results.first());
+        schedule.message = Some(match last {
+            Some(run) => run.failure().redacted("").to_string(),
+            None => "see the status".to_owned(),
+        });
+    }
+    let mut startups = status.startups.clone();
+    for task in &mut startups {
+        task.message = task.message.redacted("");
+    }
+    CabloyClusterStatus {
+        schedules,
+        startups,
+        ..CabloyClusterStatus::default()
     }
 }
 

@@ -41,6 +41,8 @@ pub(super) struct Draft {
     pub status: ConditionStatus,
     pub reason: String,
     pub message: String,
+    /// The message without text of the app, for its Event. Empty if there is no finding.
+    note: String,
     /// Most severe finding of the condition. `None` if there is no finding, or if the condition summarizes others.
     kind: Option<ProblemKind>,
     /// Whether a finding of that kind quotes the fault of a pod.
@@ -58,6 +60,7 @@ pub(super) fn draft(
         status,
         reason: reason.to_owned(),
         message: message.into().shortened(MAX_MESSAGE).to_string(),
+        note: String::new(),
         kind: None,
         has_pod_fault: false,
     }
@@ -103,6 +106,8 @@ pub(super) fn condition(
             .into_iter()
             .chain(others)
             .map(|finding| &finding.message);
+        let redacted = messages.clone().map(|message| message.redacted(""));
+        let note = joined(&redacted.take(MAX_JOINED).collect::<Vec<_>>(), place);
         let draft = draft(
             type_.as_str(),
             status,
@@ -110,6 +115,7 @@ pub(super) fn condition(
             joined(messages, place),
         );
         return Draft {
+            note,
             kind: Some(worst.kind()),
             has_pod_fault: has_pod_fault(findings, &worst.reason),
             ..draft
@@ -329,7 +335,7 @@ pub(super) fn change(
     };
     // `Ready` repeats the message of a warning, which has an Event of its own.
     let message = match draft.kind {
-        Some(_) => draft.message.clone(),
+        Some(_) => draft.note.clone(),
         None => "all pods are ready".to_owned(),
     };
     Some(ConditionChange {

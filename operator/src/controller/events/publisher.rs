@@ -1,0 +1,64 @@
+//! Publishes Events in the background.
+//!
+//! A cluster may limit the rate of Events, or have a webhook for them that hangs. That must not delay a status.
+
+use std::time::Duration;
+
+use cabloy_model::object_names::FIELD_MANAGER;
+use futures::{StreamExt as _, stream};
+use k8s_openapi::api::core::v1::ObjectReference;
+use kube::Client;
+use kube::runtime::events::{Event, Recorder, Reporter};
+use tokio::sync::mpsc;
+use tracing::{Instrument as _, Span};
+
+use super::truncate_note;
+use crate::api_client::with_deadline;
+
+/// Maximum number of Events that wait. A thousand new resources have about this many.
+const MAX_WAITING: usize = 5_000;
+
+/// Maximum number of concurrent requests.
+const CONCURRENCY: usize = 16;
+
+/// Timeout of one request.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Queue of Events, each with the object that it concerns.
+#[derive(Clone)]
+pub struct Publisher(mpsc::Sender<(Event, ObjectReference, Span)>);
+
+impl Publisher {
+    /// Returns a publisher, and the work that sends its Events. That ends after the last clone of the publisher.
+    pub fn new(client: &Client) -> (Self, impl Future<Output = ()> + use<>) {
+        let reporter = Reporter {
+            controller: FIELD_MANAGER.into(),
+            instance: std::env::var("HOSTNAME").ok(),
+        };
+        let recorder = Recorder::new(with_deadline(client.clone(), TIMEOUT), reporter);
+        let (sender, mut queue) = mpsc::channel::<(Event, ObjectReference, Span)>(MAX_WAITING);
+        let events = stream::poll_fn(move |task| queue.poll_recv(task));
+        let work = events.for_each_concurrent(CONCURRENCY, move |(event, regarding, span)| {
+            let recorder = recorder.clone();
+            async move {
+                if let Err(error) = recorder.publish(&event, &regarding).await {
+                    tracing::warn!(%error, reason = event.reason, "an Event could not be published");
+                }
+            }
+            .instrument(span)
+        });
+        (Self(sender), work)
+    }
+
+    /// Adds an Event to the queue. It is lost if the queue is full, or if the API server refuses it.
+    pub fn publish(&self, event: Event, regarding: ObjectReference) {
+        let event = Event {
+            note: event.note.map(truncate_note),
+            ..event
+        };
+        if let Err(refused) = self.0.try_send((event, regarding, Span::current())) {
+            let (event, ..) = refused.into_inner();
+            tracing::warn!(reason = event.reason, "drops an Event: too many wait");
+        }
+    }
+}
