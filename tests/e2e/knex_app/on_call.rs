@@ -308,11 +308,11 @@ async fn a_job_that_keeps_ending_the_pods_is_the_first_problem_and_its_command_e
         "Jobs removed: 1.",
     )
     .await;
-    let events = stage.kubectl(&["events", "--for=cabloycluster/shop"]).await;
-    assert!(
-        events.contains("admin has cancelled a job that stalls (queue images, job 1)"),
-        "{events}"
-    );
+    until("the Event", OPERATOR, async || {
+        let events = stage.kubectl(&["events", "--for=cabloycluster/shop"]).await;
+        events.contains("admin has cancelled a job that stalls (queue images, job 1)")
+    })
+    .await;
 }
 
 #[tokio::test]

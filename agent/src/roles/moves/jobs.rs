@@ -10,6 +10,7 @@ mod duplicate_ids;
 use cabloy_model::enums::Framework;
 use cabloy_model::redis_client::RedisClient;
 use cabloy_model::role_move::Ownership;
+use futures::future::OptionFuture;
 use tokio::time::Instant;
 
 use super::audit::{Audit, Subject};
@@ -37,6 +38,16 @@ pub(super) struct Route {
     /// Whether the checks count also for jobs that have come since.
     may_take_jobs: bool,
 }
+
+/// Result of `take.lua`: the numbers of queues and of jobs to skip, whether it is the last one, and its [`Batch`].
+type Taken = (
+    usize,
+    u64,
+    bool,
+    Fields,
+    Vec<Vec<u8>>,
+    Vec<(Vec<u8>, Vec<u8>)>,
+);
 
 /// Jobs that `take.lua` has taken.
 struct Batch {
@@ -209,42 +220,59 @@ impl Mover {
     ) -> Result<bool, Error> {
         let [moving, more] = route.hashes();
         let keys = [moving, more, self.key("mark")];
-        let mut drained = 0_usize;
-        let mut skipped = 0_u64;
-        let mut is_last = false;
-        let mut found = false;
-        while !is_last {
-            self.renew_lease().await?;
-            let mut take = script(include_str!("take.lua"), &keys);
-            // Another agent may have to find out where these jobs were to go.
-            take.arg(&route.queues.root).arg(route.to.address());
-            take.arg(self.spec.id)
-                .arg(route.marker.as_deref().unwrap_or_default());
+        let mut take = script(include_str!("take.lua"), &keys);
+        // Another agent may have to find out where these jobs were to go.
+        take.arg(&route.queues.root).arg(route.to.address());
+        take.arg(self.spec.id)
+            .arg(route.marker.as_deref().unwrap_or_default());
+        let version = route.queues.version;
+        let take = async |position: (usize, u64, u64), in_flight: usize| {
+            let mut take = take.clone();
             if let Some((state, queues)) = state {
-                take.arg(state).arg(drained).arg(skipped);
+                take.arg(state).arg(position).arg(in_flight);
                 for Queue { name, .. } in queues {
-                    let native = route.queues.version.native_key_infix(name);
+                    let native = version.native_key_infix(name);
                     take.arg((name, native.is_some(), native.unwrap_or_default()));
                 }
             }
-            let (jobs, pieces, big_jobs): (Fields, _, _);
-            (drained, skipped, is_last, jobs, pieces, big_jobs) = source.query(&take).await?;
+            source.query::<Taken>(&take).await
+        };
+
+        let mut position = (0, 0, 0);
+        let mut taken_ahead = None;
+        let mut found = false;
+        loop {
+            self.renew_lease().await?;
+            let (drained, skipped, is_last, jobs, pieces, big_jobs) = match taken_ahead.take() {
+                Some(taken) => taken,
+                None => take(position, 0).await?,
+            };
+            position = (drained, skipped, position.2 + 1);
             if let Some((field, _)) = jobs.first() {
                 // Each field begins with the address of the server for which its job was taken.
                 let address = field.split(|byte| *byte == b' ').next().unwrap_or_default();
                 let target = self
                     .server_at(&String::from_utf8_lossy(address), route)
                     .await?;
+                // Both servers can work at the same time. But no job shall wait in transit behind a big one.
+                let may_take_ahead =
+                    state.is_some() && !is_last && pieces.is_empty() && big_jobs.is_empty();
+                let ahead = OptionFuture::from(may_take_ahead.then(|| take(position, jobs.len())));
                 let batch = Batch {
                     jobs,
                     pieces,
                     big_jobs,
                 };
-                self.deliver(route, source, &target, batch).await?;
+                let (ahead, delivered) =
+                    tokio::join!(ahead, self.deliver(route, source, &target, batch));
+                delivered?;
+                taken_ahead = ahead.transpose()?;
                 found = true;
             }
+            if is_last {
+                return Ok(found);
+            }
         }
-        Ok(found)
     }
 
     /// Returns the server with this address. If no move names it any more, returns the new server.

@@ -5,11 +5,12 @@
 -- hashes of big jobs, which it copies whole, each with the job's own key.
 --   KEYS  the hash, the hash for jobs that agents of release 0.1.0-alpha.2 would misread, the mark of the other server
 --   ARGV  start of all keys, address of the other server, ID of the move, value of the mark, and optionally: state, numbers
---         of queues and of jobs to skip, and for each queue its name, 1 if it can have native schedules, and the text
---         in their keys
+--         of queues and of jobs to skip, number of earlier batches, number of jobs that the caller is delivering, and for
+--         each queue its name, 1 if it can have native schedules, and the text in their keys
 local moving, moving_more, mark = unpack(KEYS)
 local root, address, move, token, state, drained, skipped = unpack(ARGV, 1, 7)
 drained, skipped = tonumber(drained or 0), tonumber(skipped or 0)
+local batch, in_flight = tonumber(ARGV[8] or 0), tonumber(ARGV[9] or 0)
 
 local taken, pieces, big_jobs = {}, {}, {}
 local function hand_over(field, content, job)
@@ -26,7 +27,8 @@ local function hand_over(field, content, job)
 end
 
 local owed
-for _, hash in ipairs({moving, moving_more}) do
+local has_others = redis.call('HLEN', moving) + redis.call('HLEN', moving_more) > in_flight
+for _, hash in ipairs(has_others and {moving, moving_more} or {}) do
   for field, content in pairs(by_name(redis.call('HGETALL', hash))) do
     owed = owed or string.match(field, '^%S*')
     if owed == string.match(field, '^%S*') then
@@ -101,7 +103,7 @@ end
 -- Stores a record in a hash. Only then removes its keys, because Redis does not roll back a script that fails.
 local function keep(job, key, values)
   local name = move .. ' ' .. queue .. ' ' .. (state == 'repeat' and 'repeat ' or '') .. job.id
-  job.prefix, job.state, job.order, job.values = prefix, state, #taken, {}
+  job.prefix, job.state, job.order, job.values = prefix, state, batch * 1000 + #taken, {}
   for suffix, value in pairs(values) do
     spent = spent + cost(value)
     if value[2] then
@@ -203,7 +205,7 @@ local function take_from_queue()
   return most > 0
 end
 
-for at = 8 + 3 * drained, #ARGV, 3 do
+for at = 10 + 3 * drained, #ARGV, 3 do
   queue, native = ARGV[at], ARGV[at + 1] == '1' and ARGV[at + 2]
   prefix = root .. queue .. ':'
   source = prefix .. state
