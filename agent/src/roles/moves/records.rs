@@ -77,17 +77,22 @@ impl Mover {
         to: &OpenServer,
     ) -> Result<(), Error> {
         let mut unfinished = Vec::new();
-        for (source, target) in [(from, to), (to, from)] {
+        for (source, target, client) in [(from, to, &self.spec.to), (to, from, &self.spec.from)] {
             let read = command("GET", self.unfinished_key(source));
             let id: Option<u64> = target.query(&read).await?;
-            unfinished.extend(id.map(|id| (id, source, target)));
+            unfinished.extend(id.map(|id| (id, source, target, client.server())));
         }
-        // Two roles can have the same prefix, and their moves run side by side.
+        // Two roles with the same prefix have their moves side by side. And a move keeps its ID with a new target.
         let loaded = self.loaded()?;
-        let is_open = |id: u64| loaded.file.moves.iter().any(|open| open.id == id);
-        if let Some((id, source, target)) = unfinished.into_iter().max_by_key(|(id, ..)| *id)
-            && !is_open(id)
+        let is_open = |id: u64, target: &str| {
+            let mut moves = loaded.file.moves.iter();
+            moves.any(|open| open.id == id && open.to.server() == target)
+        };
+        let last = unfinished.into_iter().max_by_key(|(id, ..)| *id);
+        if let Some((id, source, target, server)) = last
+            && !is_open(id, &server)
         {
+            self.stop_move(id, target).await?;
             let records = self.key_of_move(id, "copied");
             // If the source has lost its data since, each record would stand for a deletion.
             let marker = command("EXISTS", self.key_of_move(id, "originals"));
