@@ -2,7 +2,8 @@
 //
 // A switchover must pause all processes at once, and a process can pause only when Redis has answered it. A client that
 // waits for 5 s in a loop would prevent that for good. So the twin waits in slices, and a hold comes between two of
-// them.
+// them. So Redis does not serve such clients in their order, and CLIENT UNBLOCK has no effect. The longer slices of
+// Redis 5 can delay the switchover.
 'use strict';
 
 const { performance } = require('perf_hooks');

@@ -24,11 +24,17 @@ const TYPES = [
   ['flush', /^(flush(db|all)|swapdb)$/],
 ];
 
-/** Settings that outlast their command. The new server needs them after the switchover. */
+/**
+ * Settings that outlast their command. The new server needs them after the switchover, so they go to both servers. A
+ * script that only EVAL has loaded stays unknown to the new one.
+ */
 const LASTING =
   /^(select|client (setname|no-evict|no-touch)|config set|script (load|flush)|function (load|delete|flush|restore))\b/;
 
-/** Commands that remove their keys, whatever these hold. */
+/**
+ * Commands that remove their keys, whatever these hold. Only these are sure to remove a key that the new server had
+ * before the copy.
+ */
 const DELETIONS = new Set(['del', 'unlink', 'getdel']);
 
 /** Position of the number of keys, in the commands that ioredis 4 does not know. */

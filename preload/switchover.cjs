@@ -276,6 +276,7 @@ function borrowingHook(boot, file, isApp, configuredClients) {
 
   return client => {
     const { cabloyClient: name, monitor } = client.options;
+    // A client for MONITOR does not borrow, so it shows only the new server.
     if (name === null || monitor) return;
     hasMarks = hasMarks || Boolean(name);
     if (findSwitchovers(client)) join(client);

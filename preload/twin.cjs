@@ -4,6 +4,7 @@
 // password, database, TLS and Sentinel on both sides. If that connection is lost, the twin gives the open commands back
 // and closes the client's own one. So the app sees the state of the server that it uses, and its options decide what
 // happens next. At the end nothing reconnects: the commands that have waited go to the client's own connection.
+// If the app calls `disconnect()` before that, they fail and never reach Redis.
 'use strict';
 
 const { AsyncResource } = require('async_hooks');

@@ -3,6 +3,10 @@
 //! The records are stored beside the queues. During a move, pods run ticks on both servers, and a pod of either one may
 //! lead. So the leader merges the records of each other server into its own, and reads its events too.
 //! It only reads there. So each term repeats this, and skips the events that earlier leaders have counted.
+//!
+//! If the new server has a new Secret, old pods cannot read it, so failures in new pods appear only when one of them
+//! leads. If the old server is dead, or with `move: None`, nothing is merged. Until its next run, a schedule then has
+//! no state, or the last one that it had on the new server. The history has the later results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

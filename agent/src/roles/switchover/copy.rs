@@ -2,7 +2,7 @@
 //!
 //! A key that only the new server has may be the only copy, for example after a restore from a backup. So it is deleted
 //! only if it is a cache of the database, if an attempt has copied it, if the app has deleted it, or if [`Lineage`]
-//! shows that it is outdated.
+//! shows that it is outdated. A key that the old server evicts after its copy therefore stays on the new one.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
