@@ -78,6 +78,7 @@ async function readNextTick(redis, queue, key, repeat) {
 
 /**
  * Lets Vona write an interval that continues from another server. Without a `startDate`, BullMQ would run it at once.
+ * That still happens if the old server does not answer, or if no pod from the time of the move starts the tenant.
  * Only BullMQ gets that date, because Vona compares the options in the job's data with its code.
  * @param {any} queue
  * @param {string} key
