@@ -35,13 +35,11 @@ pub fn with_deadline(client: Client, timeout: Duration) -> Client {
     let service = tower::service_fn(move |request: Request<Body>| {
         let answer = tokio::time::timeout(timeout, answer(client.clone(), request));
         async move {
-            match answer.await {
-                Ok(answer) => answer.map_err(BoxError::from),
-                Err(_) => {
-                    let seconds = timeout.as_secs();
-                    Err(format!("the API server has not answered within {seconds} s").into())
-                }
-            }
+            let Ok(answer) = answer.await else {
+                let seconds = timeout.as_secs();
+                return Err(format!("the API server has not answered within {seconds} s").into());
+            };
+            answer.map_err(BoxError::from)
         }
     });
     Client::new(service, namespace)

@@ -165,7 +165,7 @@ where
     }
 }
 
-/// Takes the news about the lists of all watches.
+/// Reports on the lists of all watches.
 struct Lists {
     /// Number of first lists that have not been read yet.
     reading: Sender<usize>,

@@ -267,7 +267,7 @@ impl PollQueue {
 
     /// Removes leaders that have not answered in time, and returns their resources.
     pub fn expire_leaders(&mut self, now: Instant) -> Vec<ClusterKey> {
-        // Behind many silent agents, a leader may wait long for its next poll. That is no news about it.
+        // Behind many silent agents, a leader may wait long for its next poll. That wait shows nothing about it.
         let only_waits = |state: &PollState| {
             state.failures == 0 && state.answer.as_deref().and_then(leading_token).is_some()
         };

@@ -1,6 +1,6 @@
 -- Functions for the records of a copy. A record describes an original as the last pass has seen it: the digest of its
--- value, and its expiry by this server's clock, or 0 without one. A copy that differs from its record was changed by the
--- app on this server, and so is newer than its original.
+-- value, and its expiry by this server's clock, or 0 without one. A copy that differs from its record was changed by
+-- the app on this server, and so is newer than its original.
 --   KEYS  the records by their keys, and those of the script that follows
 local records, now = KEYS[1], clock()
 

@@ -42,7 +42,8 @@ impl Publisher {
             let recorder = recorder.clone();
             async move {
                 if let Err(error) = recorder.publish(&event, &regarding).await {
-                    tracing::warn!(%error, reason = event.reason, "an Event could not be published");
+                    let reason = &event.reason;
+                    tracing::warn!(%error, reason, "an Event could not be published");
                 }
             }
             .instrument(span)

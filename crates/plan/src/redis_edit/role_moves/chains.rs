@@ -1,4 +1,4 @@
-//! Orders the copies of keys when the user edits a role again before its copy has ended.
+//! Links the copies of keys when the user edits a role again before its copy has ended.
 //!
 //! After the edits from A to B and from B to C, both A and B have keys that C needs. Two copies to C would take each
 //! other's keys for writes of the app, so the faster one would win, also with the session of a user who has signed out.
