@@ -19,12 +19,12 @@ use crate::roles::transfer::{RETENTION, millis};
 /// Duration of the lease. If an agent dies, another one continues its moves after this time.
 const LEASE: Duration = Duration::from_secs(5);
 
-/// Time in which kubelet gives each agent an edited file.
-const FILE_DELAY: Duration = Duration::from_secs(90);
+/// Time for which a revoked lease stays blocked. By then, kubelet has given each agent the edited file.
+const REVOKED_FOR: Duration = Duration::from_secs(90);
 
-/// Gives a lease to nobody, and returns whether it had a holder.
-const TAKE_AWAY: &str = "local count = redis.call('UNLINK', KEYS[1])
-redis.call('SET', KEYS[1], 'nobody', 'PX', ARGV[1])
+/// Revokes a lease, and blocks it with a value that is no UID of a pod. Returns whether an agent had it.
+const REVOKE: &str = "local count = redis.call('UNLINK', KEYS[1])
+redis.call('SET', KEYS[1], 'revoked', 'PX', ARGV[1])
 return count";
 
 /// Ends a move. A stored `done` without `verified` comes from no final search, so it does not count for jobs.
@@ -100,11 +100,11 @@ impl Mover {
 
     /// Stops an earlier move to `target`. An agent that has not got the edit yet may still carry it out.
     pub(super) async fn stop_move(&mut self, id: u64, target: &OpenServer) -> Result<(), Error> {
-        let mut take = script(TAKE_AWAY, &[self.key_of_move(id, "lease")]);
-        let had_holder = target.query(take.arg(millis(FILE_DELAY))).await;
-        // No move writes to a server that refuses this.
-        if had_holder.or_log("take the lease of an earlier move") == Some(true) {
-            // The holder notices at its next renewal.
+        let mut revoke = script(REVOKE, &[self.key_of_move(id, "lease")]);
+        let had_holder = target.query(revoke.arg(millis(REVOKED_FOR))).await;
+        // If the server takes no writes, the earlier move cannot change it either.
+        if had_holder.or_log("revoke the lease of an earlier move") == Some(true) {
+            // That agent stops at its next renewal, so wait for two intervals.
             for _ in 0..2 {
                 sleep(POLL_INTERVAL).await;
                 self.renew_lease().await?;

@@ -82,11 +82,15 @@ impl Mover {
             let id: Option<u64> = target.query(&read).await?;
             unfinished.extend(id.map(|id| (id, source, target, client.server())));
         }
-        // Two roles with the same prefix have their moves side by side. And a move keeps its ID with a new target.
+        // An open move still needs its records, such as that of another role with the same prefix. But a move that an
+        // edit has given a new target keeps its ID, and no longer uses its records on the earlier target.
         let loaded = self.loaded()?;
         let is_open = |id: u64, target: &str| {
-            let mut moves = loaded.file.moves.iter();
-            moves.any(|open| open.id == id && open.to.server() == target)
+            loaded
+                .file
+                .moves
+                .iter()
+                .any(|open| open.id == id && open.to.server() == target)
         };
         let last = unfinished.into_iter().max_by_key(|(id, ..)| *id);
         if let Some((id, source, target, server)) = last
