@@ -28,9 +28,10 @@ unit: ## Runs unit tests and short simulations. Needs no root, no network and no
 test: build-test ## Runs the quick tests, with real Redis and a real API server. Needs no root.
 	@$(each-of) test-node test-unit test-integration
 test-unit:
-	CI=true $(unit-tests) $(WITHOUT_TOOLS)
+	$(unit-tests) $(WITHOUT_TOOLS)
+# With CI=true, Cargo would compile all our crates again, without incremental state.
 test-integration:
-	CI=true tests/run.sh --test '*'
+	MUST_RUN=true tests/run.sh --test '*'
 test-node: tests/monitoring/node_modules/.package-lock.json tests/docs/node_modules/.package-lock.json
 	node --test --test-reporter=spec --test-timeout=180000 $(filter-out $(PROMETHEUS_TESTS),$(wildcard tests/*/*.test.mjs tests/tools/*/*.test.mjs))
 
@@ -58,7 +59,7 @@ e2e-simulations: ## Runs all fixed simulated worlds, and their negative controls
 e2e-models: ## Checks each state of the switchover's model, and its negative controls.
 	$(ignored) $(SIMULATOR) -E '$(MODELS) - test(nightly_)'
 e2e-unit: ## Runs all generated cases of the unit tests, and the unit tests of the tools.
-	CI=true PROPTEST_CASES=256 FUZZ_ALL_EDITS=1 $(unit-tests)
+	PROPTEST_CASES=256 FUZZ_ALL_EDITS=1 $(unit-tests)
 
 FEATURES = not package(cabloy-sim) - test(nightly_) - test(/^(timing|soak)::/)
 # Tests that boot a real app or use the node run one at a time, so they take most of the time. Each landing runs only the

@@ -35,7 +35,7 @@ if [ -s "$run/not-run" ]; then
     echo "$(sort -u "$run/not-run" | wc -l) tests did not run:"
     sort -u "$run/not-run"
     # A missing program can be installed, but another system cannot.
-    if [ "${CI:-}" = true ] && [ "$status" = 0 ] && grep -qv ': it needs Linux$' "$run/not-run"; then
+    if [ "${MUST_RUN:-${CI:-}}" = true ] && [ "$status" = 0 ] && grep -qv ': it needs Linux$' "$run/not-run"; then
         status=1
     fi
 else
