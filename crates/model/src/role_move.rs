@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::names::{BROADCAST_ROLE, QUEUE_ROLE};
 use crate::redis_client::RedisClient;
 use crate::syntax::is_default;
 
@@ -56,6 +57,12 @@ pub struct RoleMove {
 }
 
 impl RoleMove {
+    /// See [`MovedData::canonical_role`]. Messages name this role, and annotations name [`Self::role`].
+    #[must_use]
+    pub fn canonical_role(&self) -> &str {
+        self.data.canonical_role(&self.role)
+    }
+
     /// Returns whether it copies keys without a prefix, and so all that belong to no queue and no other role.
     #[must_use]
     pub fn copies_database(&self) -> bool {
@@ -170,6 +177,17 @@ pub enum MovedData {
 }
 
 impl MovedData {
+    /// Returns the role under which pods know this data of `role`. An edit may give the queues a role of their own, or
+    /// leave them to role `default`.
+    #[must_use]
+    pub fn canonical_role<'a>(&self, role: &'a str) -> &'a str {
+        match self {
+            Self::Jobs { .. } => QUEUE_ROLE,
+            Self::Messages { .. } => BROADCAST_ROLE,
+            Self::Keys { .. } => role,
+        }
+    }
+
     /// Returns the keys with these prefixes.
     #[must_use]
     pub fn keys(prefixes: &[String]) -> Self {

@@ -4,14 +4,15 @@
 //! pauses all processes for a moment, and commits. The operator keeps the state in `leader.json`, where agents and the
 //! preload read it. `docs/internals/switchover.md` describes the protocol.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::enums::Framework;
-use crate::names::REDLOCK_ROLE;
+use crate::message::Message;
+use crate::names::{DEFAULT_CONNECTION, REDLOCK_ROLE};
 use crate::problem::ProblemKind;
 use crate::redis_client::RedisClient;
 use crate::role_contents::RoleContents;
@@ -206,6 +207,17 @@ impl Switchover {
         roles
     }
 
+    /// Returns the same with the names that people know. See [`SwitchedClient::shown_role`].
+    #[must_use]
+    pub fn shown_roles(&self) -> Vec<String> {
+        let roles: BTreeSet<_> = self
+            .clients
+            .iter()
+            .map(SwitchedClient::shown_role)
+            .collect();
+        roles.into_iter().map(str::to_owned).collect()
+    }
+
     /// Returns whether the client with this name takes part.
     #[must_use]
     pub fn has_client(&self, name: &str) -> bool {
@@ -231,6 +243,17 @@ pub struct SwitchedClient {
 }
 
 impl SwitchedClient {
+    /// Returns the role that messages name. In a Vona app, role `default` configures all clients that the resource does
+    /// not list, and only a name such as `cache` says whose data this is.
+    #[must_use]
+    pub fn shown_role(&self) -> &str {
+        if self.role == DEFAULT_CONNECTION {
+            &self.name
+        } else {
+            &self.role
+        }
+    }
+
     /// Returns what the client stores.
     #[must_use]
     pub fn contents(&self, framework: Framework) -> RoleContents {
@@ -399,6 +422,9 @@ pub struct GivenUpSwitchover {
 pub struct FinishedSwitchover {
     /// Roles of its clients.
     pub roles: Vec<String>,
+    /// Result of [`Switchover::shown_roles`], if that differs from `roles`.
+    #[serde(default, rename = "shownAs", skip_serializing_if = "Vec::is_empty")]
+    pub shown_as: Vec<String>,
     /// Address and database of the old server.
     pub from: String,
     /// Address and database of the new server.
@@ -410,9 +436,19 @@ pub struct FinishedSwitchover {
 }
 
 impl FinishedSwitchover {
+    /// Returns the roles that messages name.
+    #[must_use]
+    pub fn shown_roles(&self) -> &[String] {
+        if self.shown_as.is_empty() {
+            &self.roles
+        } else {
+            &self.shown_as
+        }
+    }
+
     /// Returns the result for people.
     #[must_use]
-    pub fn summary(&self) -> String {
+    pub fn summary(&self) -> Message {
         let Self { from, to, .. } = self;
         let Commit {
             pause_ms,
@@ -423,7 +459,7 @@ impl FinishedSwitchover {
             emptied,
             incomplete,
         } = &self.commit;
-        let roles = self.roles.join(", ");
+        let roles = self.shown_roles().join(", ");
         let mut parts = vec![match pause_ms {
             Some(pause_ms) => format!(
                 "role {roles}: all pods switched from {from} to {to} in a pause of {pause_ms} ms, \
@@ -446,17 +482,19 @@ impl FinishedSwitchover {
                 "the keys {kept}* on {to} were kept, because {from} had none"
             ));
         }
-        if !incomplete.is_empty() {
-            let keys = incomplete.join(", ");
-            parts.push(format!("{to} could not take some keys as they are: {keys}"));
-        }
         if *deleted > 0 {
             parts.push(format!("{deleted} outdated keys were deleted on {to}"));
         }
         if *emptied > 0 {
             parts.push(format!("{emptied} keys of caches were deleted on {to}"));
         }
-        parts.join("; ")
+        let summary = Message::from(parts.join("; "));
+        if incomplete.is_empty() {
+            return summary;
+        }
+        summary
+            .then(format!("; {to} could not take some keys as they are"))
+            .quoting(&incomplete.join(", "))
     }
 }
 

@@ -64,7 +64,7 @@ fn describe(
     }
     for open in &moves.open {
         let text = describe_move(open, planned.agent.is_some());
-        rows.push((open.role.clone(), text));
+        rows.push((open.canonical_role().to_owned(), text));
     }
     let Some(file) = &observed.agent_file else {
         return rows;
@@ -102,7 +102,7 @@ fn describe(
 fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, String)> {
     let from = &open.from.server;
     let to = &open.to.server;
-    let roles = open.roles().join(", ");
+    let roles = open.shown_roles().join(", ");
     let text = format!("all pods switch from {from} to {to} at one instant");
     let mut rows = vec![(roles.clone(), text)];
     if let Some(secret) = common_secret(open) {
@@ -110,7 +110,8 @@ fn describe_switchover(open: &Switchover, framework: Framework) -> Vec<(String, 
         rows.push((roles.clone(), text));
     }
     for client in &open.clients {
-        rows.push((client.role.clone(), describe_keys(client, framework)));
+        let role = client.shown_role().to_owned();
+        rows.push((role, describe_keys(client, framework)));
     }
     rows.extend(describe_deletions(open).map(|text| (roles, text)));
     rows

@@ -15,12 +15,13 @@ fn switched(name: &str, role: &str) -> SwitchedClient {
 fn summary(commit: Value) -> String {
     let finished = FinishedSwitchover {
         roles: vec!["auth".into(), "io".into()],
+        shown_as: Vec::new(),
         from: "old".into(),
         to: "new".into(),
         at: Timestamp::UNIX_EPOCH,
         commit: serde_json::from_value(commit).unwrap(),
     };
-    finished.summary()
+    finished.summary().to_string()
 }
 
 #[test]

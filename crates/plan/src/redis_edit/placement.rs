@@ -13,15 +13,14 @@ use std::collections::BTreeMap;
 use cabloy_model::{
     adoption::{ClientState, EarlierSettings},
     enums::Framework,
-    names::{BROADCAST_ROLE, DEFAULT_CONNECTION, QUEUE_ROLE},
+    names::{DEFAULT_CONNECTION, QUEUE_ROLE},
     redis_client::RedisClient,
     role_move::MovedData,
     switchover::{Location, NamedClient, NamedClients, SwitchedClient, SwitchoverState},
 };
 
 pub(crate) use self::keys::ClientKeys;
-use self::used_servers::PodServers;
-pub(crate) use self::used_servers::UsedServer;
+pub(crate) use self::used_servers::{PodServers, UsedServer};
 use super::{adopted_clients::AdoptedClients, adoption::adopted_clients};
 use crate::{
     boot::Boot,
@@ -103,7 +102,7 @@ impl Route {
         let data = validated
             .role_data
             .iter()
-            .find(|data| canonical_role(&data.role, &data.data) == name)?;
+            .find(|data| data.data.canonical_role(&data.role) == name)?;
         // Without agents nothing moves, and the status only names the data that stays behind. Messages are not stored.
         if validated.agent.is_none() && matches!(data.data, MovedData::Messages { .. }) {
             return None;
@@ -281,13 +280,4 @@ pub(crate) fn switches_role(state: &SwitchoverState, role: &String, to: &str) ->
     let mut finished = state.finished.iter();
     open.any(|open| open.to.server == to && open.roles().contains(role))
         || finished.any(|finished| finished.to == to && finished.roles.contains(role))
-}
-
-/// Returns the role under which pods know the data. An edit may give the queues a role of their own, or take it away.
-pub(crate) fn canonical_role<'a>(role: &'a str, data: &MovedData) -> &'a str {
-    match data {
-        MovedData::Jobs { .. } => QUEUE_ROLE,
-        MovedData::Messages { .. } => BROADCAST_ROLE,
-        MovedData::Keys { .. } => role,
-    }
 }

@@ -30,11 +30,10 @@ pub(crate) use self::keys::{incoming_keys, undecided_keys};
 use self::notices::{end_notice, start_notice};
 use super::{
     move_notice::MoveNotice,
-    placement::{Placements, Route, UsedServer, canonical_role, switches_role},
+    placement::{Placements, PodServers, Route, UsedServer, switches_role},
     switchovers::Switchovers,
 };
 use crate::{
-    boot::server_for_role,
     observed::ObservedState,
     pod::AgentPod,
     validate::{ResolvedRole, RoleData, ValidatedCluster},
@@ -85,7 +84,7 @@ pub(super) fn plan(
         let to = &route.to;
         for mut role_move in moves_along(route, observed, before, &mut next_id) {
             if is_generic {
-                let role = canonical_role(&role_move.role, &role_move.data);
+                let role = role_move.canonical_role();
                 let to = named_client(validated, &role_move.role).unwrap_or_else(|| to.clone());
                 role_move.is_followed =
                     generic::is_followed(validated, observed, role, (&role_move.from, &to));
@@ -188,7 +187,7 @@ fn moves_along(
     } = &route.data;
     let Route { to, sources, .. } = route;
     let known = before.iter().filter(|known| {
-        canonical_role(&known.role, &known.data) == canonical_role(role, data)
+        known.canonical_role() == data.canonical_role(role)
             && discriminant(&known.data) == discriminant(data)
     });
     let mut moves: Vec<RoleMove> = known.cloned().collect();
@@ -202,6 +201,7 @@ fn moves_along(
         client,
         was_ready,
         is_unverified,
+        boots: _,
     } in sources
     {
         let is_from = |role_move: &RoleMove| role_move.from.server() == client.server();
@@ -252,20 +252,17 @@ pub fn pods_on_old_server<'a>(
     observed: &'a ObservedState,
     open: &RoleMove,
 ) -> Vec<&'a AgentPod> {
-    let mut boots = observed.connections(observed.used_boots().into_keys());
-    let role = canonical_role(&open.role, &open.data);
-    boots.retain(|_, connections| {
-        server_for_role(connections, role, validated.app.framework)
-            .is_some_and(|client| client.server() == open.from.server())
-    });
+    let used = PodServers::of(validated, observed).of_client(open.canonical_role());
+    let old = used
+        .iter()
+        .find(|used| used.client.server() == open.from.server());
     observed
         .pods
         .iter()
         .filter(|pod| !pod.is_lost)
         .filter(|pod| {
-            pod.boot_config_map
-                .as_deref()
-                .is_some_and(|boot| boots.contains_key(boot))
+            old.zip(pod.boot_config_map.as_ref())
+                .is_some_and(|(old, boot)| old.boots.contains(boot))
         })
         .collect()
 }

@@ -127,8 +127,14 @@ impl Planner<'_> {
                 all.insert(client.name.clone(), active);
             }
         }
+        let roles = committed.roles();
+        let mut shown_as = committed.shown_roles();
+        if shown_as == roles {
+            shown_as.clear();
+        }
         let finished = FinishedSwitchover {
-            roles: committed.roles(),
+            roles,
+            shown_as,
             from: committed.from.server.clone(),
             to: committed.to.server.clone(),
             at: self.observed.at,
@@ -403,13 +409,21 @@ impl Planner<'_> {
         self.next.borrowed = active.chain(may_become_active).collect();
 
         let state = &mut self.next.state;
-        for FinishedSwitchover { roles, to, .. } in &mut state.finished {
-            roles.retain(|role| {
-                self.wanted.iter().any(|(name, client)| {
-                    let active = state.active.get(name);
+        for finished in &mut state.finished {
+            let still_there: Vec<_> = self
+                .wanted
+                .iter()
+                .filter(|(name, client)| {
+                    let active = state.active.get(*name);
                     let location = active.map_or(&client.location, |active| &active.location);
-                    client.role == *role && location.server == *to
+                    location.server == finished.to
                 })
+                .collect();
+            let has_client =
+                |role: &String| still_there.iter().any(|(_, client)| client.role == *role);
+            finished.roles.retain(has_client);
+            finished.shown_as.retain(|shown| {
+                has_client(shown) || still_there.iter().any(|(name, _)| *name == shown)
             });
         }
         state.finished.retain(|finished| !finished.roles.is_empty());

@@ -123,7 +123,7 @@ fn report(
                 message!["waits for the copy from ", earlier.from.server()]
             }
             (true, ..) => waiting_for(pods, observed),
-            (false, _, Some(work)) => message!["waits for {work}"],
+            (false, _, Some(work)) => message!["waits for ", Message::quote(work)],
             (false, Some(progress), None) if !progress.done => "in progress".into(),
             (false, Some(_), None) => "waits for a leader in a ready pod".into(),
             (false, None, None) => "waits for a leader".into(),
@@ -145,6 +145,7 @@ fn report(
     let counts = progress
         .zip(left)
         .map_or_default(|(progress, left)| format!(" ({} moved, {left} left)", progress.moved));
+    let role = role_move.canonical_role();
     let summary = match kind {
         _ if has_only_other_keys => format!("role {role}: all jobs have moved from {from} to {to}"),
         ProblemKind::DataNotMoved => format!("role {role}: {data} on {from} do not move to {to}"),
@@ -152,7 +153,7 @@ fn report(
     };
     let finding = Finding::new(kind, message!["{summary}{counts}: ", &message]);
     let status = RoleMoveStatus {
-        role: role.clone(),
+        role: role.to_owned(),
         data: data.to_owned(),
         from,
         to,
@@ -192,7 +193,8 @@ fn explain(
         && validated.app.framework == Framework::Generic
         && matches!(role_move.data, MovedData::Jobs { .. });
 
-    let error = Message::from(error);
+    // The agent's error may name keys and jobs of the app.
+    let error = Message::quote(error);
     let message = match &details.doubt {
         None => error,
         Some(Doubt::ActiveWorkers { addresses }) => {
@@ -321,10 +323,21 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
             && server.role == QUEUE_ROLE
             && validated.app.framework == Framework::Generic
             && !is_asked_for;
+        // If a switchover has taken the keys of a role, such as `default` in a Vona app, this is about its jobs.
+        let has_switched = moves
+            .switchovers
+            .state
+            .finished
+            .iter()
+            .any(|finished| finished.to == server.to && finished.roles.contains(&server.role));
         roles
             .entry((server.end, is_asked_for, is_queue, &server.from))
             .or_default()
-            .push(server.role.as_str());
+            .push(if has_switched {
+                QUEUE_ROLE
+            } else {
+                &server.role
+            });
     }
     let parts = roles.iter().map(|((end, is_asked_for, is_queue, from), roles)| {
         let reason = match end {
@@ -357,7 +370,7 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     let finished = moves.switchovers.state.finished.iter();
     let given_up = moves.switchovers.state.given_up.iter();
     let parts: Vec<_> = finished
-        .map(FinishedSwitchover::summary)
+        .map(|finished| finished.summary().to_string())
         .chain(given_up.map(|given_up| given_up.summary.clone()))
         .chain(with_queues.iter().copied().map(describe_other_queues))
         .chain(parts)

@@ -42,7 +42,7 @@ pub(super) fn update(
                 step(open, pods, &reports, observed),
             ),
         };
-        let roles = open.roles();
+        let roles = open.shown_roles();
         let from = &open.from.server;
         let to = &open.to.server;
         let summary = format!(
@@ -75,7 +75,7 @@ pub(super) fn update(
 
 fn finished(finished: &FinishedSwitchover) -> SwitchoverStatus {
     SwitchoverStatus {
-        roles: finished.roles.clone(),
+        roles: finished.shown_roles().to_vec(),
         from: finished.from.clone(),
         to: finished.to.clone(),
         time: format!("{:.0}", finished.at),
@@ -119,7 +119,9 @@ fn problem(open: &Switchover, reports: &SwitchoverReports<'_>) -> Option<Message
         return Some(message.suggesting("repair that, or switch without its keys", abandon));
     }
 
-    let waits = |cause: &str| message!["{cause}; the app works on {from} meanwhile"];
+    // The cause may name keys of the app.
+    let waits =
+        |cause: &str| message![Message::quote(cause), "; the app works on {from} meanwhile"];
     let without_keys = "to switch without its keys";
     match reports.delay()? {
         Delay::Retrying(_) => None,
@@ -162,7 +164,9 @@ fn step(
         Stage::Permitted(_) => {
             let copied = reports.copied().unwrap_or_default();
             match reports.delay() {
-                Some(Delay::Retrying(cause)) => message!["{copied} keys are copied; {cause}"],
+                Some(Delay::Retrying(cause)) => {
+                    message!["{copied} keys are copied so far"].quoting(cause)
+                }
                 _ => message!["{copied} keys are copied so far"],
             }
         }

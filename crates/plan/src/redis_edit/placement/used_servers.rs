@@ -24,6 +24,8 @@ pub(crate) struct UsedServer {
     pub was_ready: bool,
     /// Whether an edit has named it, and no agent has connected.
     pub is_unverified: bool,
+    /// Names of the boot `ConfigMaps` of these pods.
+    pub boots: Vec<String>,
 }
 
 impl UsedServer {
@@ -33,22 +35,35 @@ impl UsedServer {
             client: client.clone(),
             was_ready: true,
             is_unverified: false,
+            boots: Vec::new(),
         }
     }
 }
 
 /// Servers of the pods that exist or will be created.
-pub(super) struct PodServers<'a> {
+pub(crate) struct PodServers<'a> {
     framework: Framework,
     unverified: &'a [Unverified],
-    /// Connections of each boot `ConfigMap`, and whether any of its pods has ever been ready.
-    boots: Vec<(Vec<RoleConnection>, bool)>,
+    boots: Vec<BootServers>,
+}
+
+/// Servers of the pods with one boot `ConfigMap`.
+struct BootServers {
+    name: String,
+    connections: Vec<RoleConnection>,
+    /// Whether any of these pods has ever been ready.
+    was_ready: bool,
 }
 
 impl<'a> PodServers<'a> {
-    pub(super) fn of(validated: &'a ValidatedCluster, observed: &ObservedState) -> Self {
+    pub(crate) fn of(validated: &'a ValidatedCluster, observed: &ObservedState) -> Self {
         let mut boots = Vec::new();
-        for UsedBoot { boot, was_ready } in observed.used_settings() {
+        for UsedBoot {
+            name,
+            boot,
+            was_ready,
+        } in observed.used_settings()
+        {
             let mut connections = boot.connections.clone();
             // Unless the resource lists `summer`, CabloyJS 4 has it on the server of this role.
             if boot.role(SUMMER_ROLE).is_none()
@@ -60,7 +75,11 @@ impl<'a> PodServers<'a> {
                     client: default.clone(),
                 });
             }
-            boots.push((connections, was_ready));
+            boots.push(BootServers {
+                name: name.to_owned(),
+                connections,
+                was_ready,
+            });
         }
         Self {
             framework: validated.app.framework,
@@ -73,14 +92,19 @@ impl<'a> PodServers<'a> {
     pub(super) fn roles(&self) -> impl Iterator<Item = &String> {
         self.boots
             .iter()
-            .flat_map(|(connections, _)| connections)
+            .flat_map(|boot| &boot.connections)
             .map(|connection| &connection.role)
     }
 
     /// Returns the servers of a client, without those that have kept all their pods unready.
-    pub(super) fn of_client(&self, name: &str) -> Vec<UsedServer> {
+    pub(crate) fn of_client(&self, name: &str) -> Vec<UsedServer> {
         let mut used: Vec<UsedServer> = Vec::new();
-        for (connections, was_ready) in &self.boots {
+        for BootServers {
+            name: boot,
+            connections,
+            was_ready,
+        } in &self.boots
+        {
             let Some(client) = server_for_role(connections, name, self.framework) else {
                 continue;
             };
@@ -98,11 +122,13 @@ impl<'a> PodServers<'a> {
                 Some(known) => {
                     known.was_ready |= was_ready;
                     known.is_unverified &= unverified.is_some();
+                    known.boots.push(boot.clone());
                 }
                 None => used.push(UsedServer {
                     client: client.clone(),
                     was_ready: *was_ready,
                     is_unverified: unverified.is_some(),
+                    boots: vec![boot.clone()],
                 }),
             }
         }

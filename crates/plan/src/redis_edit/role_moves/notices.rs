@@ -6,7 +6,8 @@ use crate::redis_edit::move_notice::MoveNotice;
 
 /// Returns the notice about a new move. A move of messages needs none, because the rollout has its own Events.
 pub(super) fn start_notice(role_move: &RoleMove) -> Option<MoveNotice> {
-    let RoleMove { role, from, to, .. } = role_move;
+    let RoleMove { from, to, .. } = role_move;
+    let role = role_move.canonical_role();
     let from = from.server();
     let to = to.server();
     let (reason, note) = match role_move.data {
@@ -39,7 +40,8 @@ pub(in crate::redis_edit) fn end_notice(
     progress: Option<&RoleMoveProgress>,
     is_needed: bool,
 ) -> Option<MoveNotice> {
-    let RoleMove { role, from, to, .. } = role_move;
+    let RoleMove { from, to, .. } = role_move;
+    let role = role_move.canonical_role();
     let (reason, data, verb) = match role_move.data {
         _ if role_move.unused || only_empties_caches(role_move) => return None,
         MovedData::Jobs { .. } => ("JobsMoved", "jobs", "moved"),

@@ -8,12 +8,12 @@ use super::{MoveNotice, Obstacle, Register};
 
 /// Returns the roles whose keys are copied, or `None` if there is none.
 fn copied_roles(switchover: &Switchover) -> Option<String> {
-    let mut roles = switchover.roles();
+    let mut roles = switchover.shown_roles();
     roles.retain(|role| {
         switchover
             .clients
             .iter()
-            .any(|client| client.role == *role && client.copies_changes)
+            .any(|client| client.shown_role() == role && client.copies_changes)
     });
     (!roles.is_empty()).then(|| roles.join(", "))
 }
@@ -36,10 +36,11 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
     let FinishedSwitchover {
         from, to, commit, ..
     } = finished;
+    let summary = finished.summary().redacted("").to_string();
     if commit.pause_ms.is_none() {
         return vec![MoveNotice {
             reason: "MoveAbandoned",
-            note: finished.summary(),
+            note: summary,
             is_warning: true,
         }];
     }
@@ -54,7 +55,7 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
     });
     let switched = MoveNotice {
         reason: "SwitchedOver",
-        note: finished.summary(),
+        note: summary,
         is_warning: !commit.incomplete.is_empty(),
     };
     copied.into_iter().chain([switched]).collect()
@@ -66,7 +67,7 @@ pub(super) fn given_up(switchover: &Switchover, obstacle: &Obstacle) -> MoveNoti
         note: format!(
             "role {}: each pod uses its own server from now on, and keys on {} are copied \
              meanwhile, because {obstacle}",
-            switchover.roles().join(", "),
+            switchover.shown_roles().join(", "),
             switchover.from.server
         ),
         is_warning: true,
@@ -78,7 +79,7 @@ pub(super) fn plain_rollout(
     clients: &[SwitchedClient],
     reason: &str,
 ) -> MoveNotice {
-    let roles: BTreeSet<_> = clients.iter().map(|client| client.role.as_str()).collect();
+    let roles: BTreeSet<_> = clients.iter().map(SwitchedClient::shown_role).collect();
     MoveNotice {
         reason: "SwitchoverGivenUp",
         note: format!(

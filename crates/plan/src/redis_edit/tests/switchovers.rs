@@ -477,3 +477,37 @@ fn roles_of_vona_that_return_to_one_connection_leave_no_data_behind() {
     assert_eq!(world.moves("default"), ["q b rolling"]);
     assert_eq!(world.planned.former, []);
 }
+
+#[test]
+fn messages_name_the_roles_that_the_only_connection_of_vona_serves() {
+    let app = json!({ "name": "shop", "framework": "vona" });
+    let mut world = World::running(&json!({ "app": app }));
+    world.edit_field("/redis/host", json!("b"));
+    assert_eq!(world.planned.former, []);
+    world.roll();
+    world.reconcile();
+    world.agents_see(|_| {});
+    world.agents_see(committed);
+    world.report();
+    world.reconcile();
+
+    let summary = world.planned.switchovers.state.finished[0].summary();
+    assert!(summary.contains("cache, "), "{summary:?}");
+    assert_eq!(world.job_reasons(), ["MovingJobs", "JobsMoved"]);
+    for notice in &world.notices {
+        assert!(!notice.note.contains("role default"), "{notice:?}");
+    }
+}
+
+#[test]
+fn the_event_of_a_switchover_names_no_key() {
+    let mut world = World::permitted();
+    world.agents_see(|progress| {
+        committed(progress);
+        progress.commit.as_mut().unwrap().incomplete = vec!["cart:mei".into()];
+    });
+    let event = world.notices.last().unwrap();
+    assert!(event.note.ends_with("as they are"), "{event:?}");
+    let summary = world.planned.switchovers.state.finished[0].summary();
+    assert!(summary.ends_with("as they are: cart:mei"), "{summary:?}");
+}

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Returns the message while the jobs of a generic app wait, and its pod at 10.0.0.7 reports `details`.
-fn advice(rolling: bool, details: &Value) -> String {
+/// Returns the status while the jobs of a generic app wait, and its pod at 10.0.0.7 reports `details`.
+fn waiting(rolling: bool, details: &Value) -> (CabloyClusterStatus, Vec<ConditionChange>) {
     let client = |host: &str| json!({ "host": host, "port": 6379, "db": 0 });
     let open = json!({
         "id": 7, "role": "queue", "data": { "jobs": { "prefix": "bull" } },
@@ -22,7 +22,11 @@ fn advice(rolling: bool, details: &Value) -> String {
     let mut observed = observed(vec![agent]);
     observed.pods[0].ip = Some([10, 0, 0, 7].into());
     let spec = json!({ "app": { "framework": "generic" } });
-    let status = status_of(&spec, &observed, &applied);
+    compute_from(&spec, &observed, &applied, None)
+}
+
+fn advice(rolling: bool, details: &Value) -> String {
+    let (status, _) = waiting(rolling, details);
     assert_eq!(condition(&status, "DataMoved"), "False:DataNotMoved");
     message(&status, "DataMoved").to_string()
 }
@@ -52,4 +56,13 @@ fn each_cause_of_a_waiting_move_has_its_own_advice() {
         let during_rollout = advice(true, &details);
         assert!(!during_rollout.contains("confirm"), "{during_rollout}");
     }
+}
+
+#[test]
+fn the_event_of_a_waiting_move_lacks_the_agents_error_because_it_may_name_keys() {
+    let (status, changes) = waiting(false, &json!({}));
+    assert!(message(&status, "DataMoved").contains("the cause"));
+    let event = changes.iter().find(|change| change.type_ == "DataMoved");
+    let note = &event.unwrap().message;
+    assert!(note.contains("4 left); or, to leave them"), "{note}");
 }
