@@ -83,6 +83,8 @@ pub struct UngatedPod {
 /// Boot `ConfigMap` of pods that exist or will be created.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct UsedBoot<'a> {
+    /// Name of the `ConfigMap`.
+    pub name: &'a str,
     pub boot: &'a Boot,
     /// Whether any of the pods has ever been ready.
     pub was_ready: bool,
@@ -173,7 +175,11 @@ impl ObservedState {
             .into_iter()
             .filter_map(|(name, was_ready)| {
                 let boot = self.config_maps.boot(name)?;
-                Some(UsedBoot { boot, was_ready })
+                Some(UsedBoot {
+                    name,
+                    boot,
+                    was_ready,
+                })
             })
             .collect()
     }
@@ -248,12 +254,16 @@ impl ObservedState {
             .map(|problem| &problem.message)
     }
 
-    /// Returns the token of the agents' port. It never changes, so that no reader has an outdated one.
+    /// Returns the token of the agents' port for the resource with this UID.
+    ///
+    /// It lasts as long as the resource, so that no reader has an outdated one. A resource that is created again may
+    /// find the file of its predecessor, whose readers may have no right to the new one.
     #[must_use]
-    pub fn agent_token(&self) -> Option<&AgentToken> {
+    pub fn agent_token(&self, uid: &str) -> Option<&AgentToken> {
         let stored = self
             .agent_file
             .as_ref()
+            .filter(|file| file.resource.as_ref().is_none_or(|known| known.uid == uid))
             .and_then(|file| file.agent_token.as_ref());
         stored.or(self.new_token.as_ref())
     }

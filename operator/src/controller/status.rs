@@ -314,7 +314,7 @@ fn record_applied(
     }
     status.conditions.clear();
     if validated.agent.is_some() {
-        status.agent_token = observed.agent_token().cloned();
+        status.agent_token = observed.agent_token(&validated.identity.uid).cloned();
     }
 
     let running_move = redlock_move::redlock_move(observed)

@@ -202,6 +202,35 @@ async fn a_suspension_that_ends_with_a_replaced_resource_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_resource_that_is_created_again_gets_a_new_token() {
+    let mut stage = Stage::set("new-token").await;
+    let token = async |stage: &Stage| {
+        until("the same token in status and file", SOON, async || {
+            let token = stage.get("cabloycluster", "shop").await["status"]["agentToken"].take();
+            let map = stage.get("configmap", "shop-agent").await;
+            let file: Value = serde_json::from_str(&text(&map["data"]["agent.json"])).ok()?;
+            (token.is_string() && file["agentToken"] == token).then_some(token)
+        })
+        .await
+    };
+    stage.apply(&deployment("web")).await;
+    stage.apply(&shop(&json!({}))).await;
+    let first = token(&stage).await;
+
+    // The successor finds the file, which belongs to the workload too.
+    stage.await_pod().await;
+    stage.operator.process.kill();
+    let replace = ["replace", "--force", "--cascade=orphan", "--timeout=90s"];
+    stage.write(&replace, &shop(&json!({}))).await;
+    stage.operator = Operator::start(stage.cluster, &stage.namespace, "1.0.0").await;
+    let second = token(&stage).await;
+    assert_ne!(second, first);
+
+    stage.settle("shop").await;
+    assert_eq!(token(&stage).await, second);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_name_of_the_app_is_corrected_as_the_refusal_of_its_edit_says() {
     let stage = Stage::set("wrong-name").await;
     let named = |name: &str| shop(&json!({ "app": { "name": name, "framework": "cabloy4" } }));

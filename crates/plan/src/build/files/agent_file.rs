@@ -91,7 +91,7 @@ pub(crate) fn agent_file(
         ),
         installation: Some(installation),
         resource: Some(resource_identity::of(&validated.identity, observed)),
-        agent_token: observed.agent_token().cloned(),
+        agent_token: observed.agent_token(&validated.identity.uid).cloned(),
         unverified: validated.redis_edit.unverified.clone(),
         app: App {
             port,
