@@ -322,6 +322,7 @@ impl Cluster {
             .env("KUBECONFIG", &self.info.kubeconfig)
             // Most commands end before they need to collect garbage.
             .env("GOGC", "800")
+            .env("SUPERVISOR_PID", self.info.pid.to_string())
             .env("HOME", &self.info.dir);
         if let Some(socket) = &self.info.containerd {
             command

@@ -1,6 +1,6 @@
 //! The process that owns one cluster, from the start of etcd until everything is removed.
 //!
-//! Tests control it only through its stdin. When the test process ends for any reason, stdin closes and the supervisor
+//! Tests end it through its stdin. When the test process ends for any reason, stdin closes and the supervisor
 //! stops the cluster. If the supervisor is killed, the kernel kills the processes that it started (see [`Process`]).
 //! The next supervisor removes the files and control groups that remain.
 
@@ -14,8 +14,9 @@ mod state;
 
 use std::fs;
 use std::net::IpAddr;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
@@ -36,13 +37,18 @@ use crate::tools::{NodeTools, Tools};
 use cabloy_testkit::cache::progress;
 use cabloy_testkit::process::Process;
 use cabloy_testkit::wait::try_until;
-use control_plane::{Addresses, ControlPlane};
+use control_plane::{API_SERVER, Addresses, ControlPlane};
 use exec::ExecContext;
 use node::{Namespaces, Node};
 use state::State;
 
 /// Environment variable that marks the processes of a cluster, so that a sweep finds them.
 pub const MARKER: &str = "CABLOY_TEST_CLUSTER";
+
+/// Script for [`Cluster::shell`](crate::cluster::Cluster::shell) that kills the API server, and ends when a new one is
+/// ready. It disturbs all other users of the cluster.
+pub const RESTART_API_SERVER: &str = r#"rm -f "$HOME/restarted"; kill -USR1 $SUPERVISOR_PID
+timeout 150 sh -c 'until [ -e "$HOME/restarted" ]; do sleep 0.1; done'"#;
 
 /// Maximum number of attempts to start a cluster. Another program may take a port first.
 const ATTEMPTS: u32 = 3;
@@ -134,10 +140,17 @@ async fn live(shape: Shape, state: &State) -> anyhow::Result<()> {
     // A build takes minutes. A separate thread does it, so that a stop request does not have to wait.
     let (tools, node_tools) = tokio::task::spawn_blocking(move || programs(shape)).await??;
     let mut cluster = start(state, &tools, node_tools.as_ref()).await?;
+    let mut restarts = signal(SignalKind::user_defined1())?;
     let announcement = serde_json::to_string(&cluster.info)?;
     fs::write(state.dir().join("cluster.json"), &announcement)?;
     println!("{announcement}");
-    Err(ended(&mut cluster.processes).await)
+    loop {
+        tokio::select! {
+            error = ended(&mut cluster.processes) => return Err(error),
+            _ = restarts.recv() => {}
+        }
+        cluster.restart_api_server().await?;
+    }
 }
 
 /// Returns the programs of a cluster. Downloads or compiles them first if the cache does not have them.
@@ -160,7 +173,29 @@ struct Cluster {
     _namespaces: Option<Namespaces>,
     processes: Vec<Process>,
     _forward: Option<Forward>,
+    api_server: Command,
     info: Info,
+}
+
+impl Cluster {
+    /// Does the supervisor's part of [`RESTART_API_SERVER`].
+    async fn restart_api_server(&mut self) -> anyhow::Result<()> {
+        self.processes
+            .retain(|process| process.name() != API_SERVER);
+        // A command can be started only once.
+        let mut command = Command::new(self.api_server.get_program());
+        let variables = self.api_server.get_envs();
+        command
+            .args(self.api_server.get_args())
+            .envs(variables.filter_map(|(name, value)| Some((name, value?))))
+            .stdin(Stdio::null())
+            .process_group(0);
+        let dir = &self.info.dir;
+        self.processes.push(spawn(dir, API_SERVER, command)?);
+        let client = client(&self.info.kubeconfig).await?;
+        unless_ended(&mut self.processes, server_ready(&client)).await?;
+        Ok(fs::write(dir.join("restarted"), "")?)
+    }
 }
 
 async fn start(
@@ -250,6 +285,7 @@ async fn start_once(
             bin,
             pid: std::process::id(),
         },
+        api_server: control.api_server(),
         _namespaces: namespaces,
         processes,
         _forward: forward,

@@ -426,10 +426,8 @@ impl Testbed {
     /// Panics if the server does not answer.
     pub async fn ask<T: redis::FromRedisValue>(&self, server: &str, command: &[&str]) -> T {
         let services = Api::<Service>::namespaced(self.client.clone(), &self.namespace);
-        let service = services
-            .get(server)
-            .await
-            .unwrap_or_else(|error| panic!("{error}"));
+        // An operation may be restarting the API server.
+        let service = until(server, POD, async || services.get(server).await).await;
         let ip = service
             .spec
             .and_then(|spec| spec.cluster_ip)

@@ -63,6 +63,8 @@ pub enum Kind {
     UpgradeChart,
     /// Kills the operator.
     KillOperator,
+    /// Restarts the API server, and edits the resource as soon as it is back.
+    RestartApiServer,
     /// Kills the leader's agent. The app beside it lives on.
     KillAgent,
     /// Kills the leader's pod without a grace period.
@@ -107,7 +109,7 @@ pub enum Kind {
 
 impl Kind {
     /// Operations of the stand-in as a generic app. The others edit fields that only a framework has.
-    pub const OF_GENERIC_APP: [Self; 12] = [
+    pub const OF_GENERIC_APP: [Self; 13] = [
         Self::Deploy,
         Self::SlowMigration,
         Self::FailingMigration,
@@ -119,6 +121,7 @@ impl Kind {
         Self::Scale,
         Self::MoveRedlock,
         Self::KillOperator,
+        Self::RestartApiServer,
         Self::DeleteLeader,
     ];
 
@@ -249,8 +252,8 @@ impl Kind {
                 another,
                 Self::KillOperator | Self::KillAgent | Self::UpgradeChart
             ),
-            // It stops the operator itself.
-            Self::OneCommit => true,
+            // The first stops the operator itself. During the second, the commands of others would fail.
+            Self::OneCommit | Self::RestartApiServer => true,
             // It waits for its own deploys. A killed agent would leave the attempt open for ten minutes.
             one if one.disturbs_migration() => another != Self::KillOperator,
             // It counts the runs in its own release, and a killed pod would add one.

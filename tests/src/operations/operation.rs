@@ -22,6 +22,7 @@ use super::{
     setup::{SERVERS, password, secrets},
     wrong_edit::{Mistake, ROLES, WrongEdit},
 };
+use crate::supervisor::RESTART_API_SERVER;
 
 /// Number of the app's images: `shop:1`, `shop:2` and so on.
 pub const VERSIONS: u32 = 30;
@@ -556,6 +557,13 @@ kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'
                 "kubectl delete pods --namespace=cabloy-system --all --force --grace-period=0"
                     .into()
             }
+            // Only an operator that sees the edit changes the agents' file.
+            Kind::RestartApiServer => format!(
+                r#"{RESTART_API_SERVER}
+age=$(($(date +%s) % 100000 + 100000))
+kubectl patch cabloycluster shop --type=merge --patch='{{"spec":{{"history":{{"maxAge":"'$age's"}}}}}}'
+until kubectl get configmap shop-agent --output=yaml | grep ${{age}}000; do sleep 1; done"#
+            ),
             // During a rollout, the leader may be gone before the command reaches it.
             Kind::KillAgent => format!(
                 "until id=$(kubectl get pod {LEADER} \

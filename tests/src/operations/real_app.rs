@@ -38,7 +38,7 @@ pub enum RealApp {
 
 impl RealApp {
     /// Operations that need neither schedules of the resource nor the roles of the stand-in.
-    pub const KINDS: [Kind; 32] = [
+    pub const KINDS: [Kind; 33] = [
         Kind::Deploy,
         Kind::SlowMigration,
         Kind::FailingMigration,
@@ -64,6 +64,7 @@ impl RealApp {
         Kind::ChangePassword,
         Kind::UpgradeChart,
         Kind::KillOperator,
+        Kind::RestartApiServer,
         Kind::KillAgent,
         Kind::KillLeader,
         Kind::DeleteLeader,

@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::exec::ExecContext;
 use super::kubeconfig;
@@ -11,6 +12,9 @@ use crate::tools::Tools;
 use cabloy_testkit::certs::{Authority, Identity, signing_keys};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::Process;
+
+/// Name of the API server's process, and of its log.
+pub const API_SERVER: &str = "kube-apiserver";
 
 /// Addresses on which the API server and etcd listen.
 #[derive(Debug, Clone, Copy)]
@@ -94,9 +98,7 @@ impl<'a> ControlPlane<'a> {
     /// Starts etcd and the API server.
     pub fn start_server(&self) -> anyhow::Result<[Process; 2]> {
         let Addresses {
-            apiserver,
-            etcd,
-            etcd_peers,
+            etcd, etcd_peers, ..
         } = self.addresses;
         let mut command = self.place.command(&self.tools.etcd);
         command
@@ -111,8 +113,17 @@ impl<'a> ControlPlane<'a> {
             .arg(format!("--initial-cluster=default=http://{etcd_peers}"))
             // etcd 3.4 refuses to start on Arm without this.
             .env("ETCD_UNSUPPORTED_ARCH", "arm64");
-        let etcd_process = self.spawn("etcd", command)?;
+        Ok([
+            self.spawn("etcd", command)?,
+            self.spawn(API_SERVER, self.api_server())?,
+        ])
+    }
 
+    /// Returns the command of the API server.
+    pub fn api_server(&self) -> Command {
+        let Addresses {
+            apiserver, etcd, ..
+        } = self.addresses;
         let mut command = self.place.command(&self.tools.apiserver);
         command
             .arg(format!("--etcd-servers=http://{etcd}"))
@@ -141,7 +152,7 @@ impl<'a> ControlPlane<'a> {
             // uses that Service.
             command.arg("--endpoint-reconciler-type=none");
         }
-        Ok([etcd_process, self.spawn("kube-apiserver", command)?])
+        command
     }
 
     /// Starts the controller manager and the scheduler. The API server must be running.
@@ -215,7 +226,7 @@ impl<'a> ControlPlane<'a> {
         Ok(())
     }
 
-    fn spawn(&self, name: &str, command: std::process::Command) -> anyhow::Result<Process> {
+    fn spawn(&self, name: &str, command: Command) -> anyhow::Result<Process> {
         super::spawn(self.dir, name, command)
     }
 }
