@@ -30,6 +30,7 @@ use cabloy_model::{
         agent_status::AgentStatus,
         history::History,
     },
+    syntax::invocation::Invocation,
     task_id::TaskId,
 };
 use cabloy_operator::read_pod_events;
@@ -398,7 +399,18 @@ impl Cluster {
                 Err(kube::Error::Api(status)) if status.is_conflict() => {
                     tokio::time::sleep(Duration::from_millis(rand::random_range(0..300))).await;
                 }
-                Err(error) => return Err(failure(error)),
+                Err(kube::Error::Api(status)) if status.code < 500 => {
+                    return Err(failure(kube::Error::Api(status)));
+                }
+                // The API server may have stored the request before its answer was lost.
+                Err(error) => {
+                    return Err(Failure::Cluster(format!(
+                        "{}. The request may be stored nevertheless, so check `{}` before you \
+                         repeat it",
+                        failure(error),
+                        self.args.command(&Invocation::new("status", &[]))
+                    )));
+                }
             }
         }
         Err(Failure::Cluster(

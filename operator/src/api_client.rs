@@ -1,14 +1,19 @@
 //! Creates the client of the API server.
 
-use std::time::Duration;
+use std::{io, time::Duration};
 
 use anyhow::Context as _;
 use hyper::{Request, Response};
 use kube::{Client, Config, client::Body};
 use tower::BoxError;
 
-/// Timeout of a silent watch. The API server ends a healthy one after 290 s.
-const READ_TIMEOUT: Duration = Duration::from_mins(5);
+/// Time after which the API server ends a watch, in seconds. The next one continues at its position.
+///
+/// A load balancer may drop a connection in silence. Only the missing end shows that, so edits wait at most this long.
+pub const WATCH_SECONDS: u32 = 50;
+
+/// Timeout of a silent watch.
+const READ_TIMEOUT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 10);
 
 /// Deadline of a request. A webhook may take 30 s, and its refusal says more than our timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
@@ -29,7 +34,10 @@ fn with_timeouts(mut config: Config) -> kube::Result<Client> {
     Ok(with_deadline(Client::try_from(config)?, REQUEST_TIMEOUT))
 }
 
-/// Returns a client whose requests fail unless their whole answer arrives in time. A watch only has to begin in time.
+/// Returns a client whose requests fail unless their whole answer arrives in time.
+///
+/// A watch and the log of a pod only have to begin in time.
+#[must_use]
 pub fn with_deadline(client: Client, timeout: Duration) -> Client {
     let namespace = client.default_namespace().to_owned();
     let service = tower::service_fn(move |request: Request<Body>| {
@@ -37,7 +45,8 @@ pub fn with_deadline(client: Client, timeout: Duration) -> Client {
         async move {
             let Ok(answer) = answer.await else {
                 let seconds = timeout.as_secs();
-                return Err(format!("the API server has not answered within {seconds} s").into());
+                let text = format!("the API server has not answered within {seconds} s");
+                return Err(io::Error::new(io::ErrorKind::TimedOut, text).into());
             };
             answer.map_err(BoxError::from)
         }
@@ -48,8 +57,10 @@ pub fn with_deadline(client: Client, timeout: Duration) -> Client {
 async fn answer(client: Client, request: Request<Body>) -> kube::Result<Response<Body>> {
     let query = request.uri().query().unwrap_or_default();
     let is_watch = query.split('&').any(|part| part == "watch=true");
+    let last_segments: Vec<_> = request.uri().path().rsplit('/').take(3).collect();
+    let is_log = matches!(last_segments[..], ["log", _, "pods"]);
     let response = client.send(request).await?;
-    if is_watch {
+    if is_watch || is_log {
         return Ok(response);
     }
     let (head, body) = response.into_parts();
@@ -77,7 +88,7 @@ mod tests {
             (false, "", 40),
             (false, HALF_AN_ANSWER, 40),
             (true, "", 40),
-            (true, HALF_AN_ANSWER, 300),
+            (true, HALF_AN_ANSWER, 60),
         ] {
             let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let url = format!("http://{}", server.local_addr().unwrap());

@@ -34,6 +34,7 @@ mod terminated_pods;
 mod watches;
 
 pub use agent_poller::read_status;
+pub use api_client::with_deadline;
 pub use cli::Cli;
 pub use observe::{ObserveError, observe_once};
 pub use pod_events::read_pod_events;

@@ -3,6 +3,7 @@
 //! The operator adds a label to pod templates. `ReplicaSets`, `ControllerRevisions` and pods inherit it, so the
 //! operator watches only those with the label.
 
+mod backoff;
 mod packed_store;
 mod parse;
 mod prune;
@@ -29,9 +30,11 @@ use kube::{
 use serde::Serialize;
 use tokio::sync::watch::{Receiver, Sender, error::RecvError};
 
+pub use self::backoff::WatchBackoff;
 pub use self::packed_store::PackedStore;
 use self::parse::{Pruned, Watched};
 pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
+use crate::api_client::WATCH_SECONDS;
 use cabloy_model::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
 use cabloy_plan::StoredCluster;
 
@@ -104,7 +107,11 @@ pub struct Watches {
 /// Watches one namespace, or all namespaces if `namespace` is `None`.
 #[must_use]
 pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
-    let all = || watcher::Config::default().page_size(PAGE_SIZE);
+    let all = || {
+        watcher::Config::default()
+            .page_size(PAGE_SIZE)
+            .timeout(WATCH_SECONDS)
+    };
     let ours = || all().labels(CLUSTER_LABEL);
     let managed = all().labels(&format!("{MANAGED_BY}={FIELD_MANAGER},{CLUSTER_LABEL}"));
     let (reading, unread) = tokio::sync::watch::channel(0);
@@ -214,7 +221,7 @@ where
     let mut reading = Some(lists.reading.clone());
     let relisted = lists.relisted.clone();
     let mut events = watcher(api, config)
-        .default_backoff()
+        .backoff(WatchBackoff::of_watch())
         .map_ok(Pruned::unwrap_event)
         .inspect_ok(write)
         .inspect(move |event| {

@@ -5,6 +5,7 @@
 
 pub use cabloy_testkit as testkit;
 
+pub mod api_proxy;
 mod client;
 pub mod cluster;
 pub mod forward;

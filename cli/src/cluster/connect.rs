@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cabloy_operator::with_deadline;
 use clap::Args;
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
@@ -251,6 +252,7 @@ impl ClusterArgs {
         let namespace = config.default_namespace.clone();
         let client =
             Client::try_from(config).map_err(|error| DirectError::Refused(failure(error)))?;
+        let client = with_deadline(client, READ_TIMEOUT);
         // Any answer other than 401 shows that the certificate and the login work.
         match client.apiserver_version().await {
             Err(kube::Error::Api(status)) if status.code != 401 => {}

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use cabloy_model::names::AGENT_PORT;
 use cabloy_model::syntax::foreign_text::ForeignText;
+use cabloy_operator::with_deadline;
 use hyper_util::client::legacy::Client as HttpClient;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use kube::{Client, client::Body};
@@ -96,12 +97,12 @@ impl Kubectl {
             let owned = Arc::clone(&owned);
             async move {
                 *request.uri_mut() = format!("http://localhost{}", request.uri()).parse()?;
-                let answer = tokio::time::timeout(READ_TIMEOUT, http.oneshot(request)).await;
+                let answer = http.oneshot(request).await;
                 drop(owned);
-                anyhow::Ok(answer??)
+                anyhow::Ok(answer?)
             }
         });
-        Ok(Client::new(service, "default"))
+        Ok(with_deadline(Client::new(service, "default"), READ_TIMEOUT))
     }
 
     /// Reads an endpoint of an agent by port forwarding, which no network policy blocks. The inner error is the

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 
 use super::requeue::RESYNC;
 use crate::agent_poller::AgentPoller;
-use crate::watches::{Stores, Watches};
+use crate::watches::{Stores, WatchBackoff, Watches};
 
 /// Interval in which triggers for the same resource are combined.
 pub(super) const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
@@ -48,6 +48,7 @@ pub(super) fn controller(
     Controller::for_stream(clusters, stores.clusters)
         // A limit here would let one namespace fill all places while it waits for the permits.
         .with_config(Config::default().debounce(DEBOUNCE))
+        .trigger_backoff(WatchBackoff::none())
         .reconcile_all_on(relists)
         .watches_stream(watches.deployments, on_deployment)
         .watches_stream(watches.stateful_sets, on_stateful_set)

@@ -13,12 +13,12 @@ use crate::harness::{SOON, Stage, deployment, shop, text};
 /// Exit code and output of `cabloy`.
 #[derive(Debug)]
 pub struct Answer {
-    code: Option<i32>,
+    pub code: Option<i32>,
     pub text: String,
-    error: String,
+    pub error: String,
 }
 
-async fn cabloy(kubeconfig: &Path, namespace: &str, args: &[&str], stdin: &str) -> Answer {
+pub async fn cabloy(kubeconfig: &Path, namespace: &str, args: &[&str], stdin: &str) -> Answer {
     use tokio::io::AsyncWriteExt as _;
     let mut process = tokio::process::Command::new(program("cabloy").unwrap())
         .args(args)

@@ -6,6 +6,7 @@
 )]
 
 mod admission_policy;
+mod api_faults;
 mod chart;
 mod cli;
 mod copies;
