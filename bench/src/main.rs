@@ -21,6 +21,7 @@ mod preload;
 mod program;
 mod report;
 mod results;
+mod scale;
 mod spread;
 mod switchover;
 mod tenants;
@@ -51,6 +52,9 @@ struct Args {
     /// Duration of the stress on the node, in seconds
     #[arg(long, default_value_t = 600)]
     stress: u64,
+    /// Time in which the part `scale` counts false alarms, in seconds
+    #[arg(long, default_value_t = 300)]
+    watch: u64,
     /// Number of resources for the operator
     #[arg(long, default_value_t = 1_000)]
     resources: u32,
@@ -80,6 +84,8 @@ enum Part {
     Election,
     /// Writes, CPU time and memory of the operator with many resources
     Operator,
+    /// False alarms, edits and restarts beside 1,000 resources with ten pods each
+    Scale,
     /// One resource with 10,000 pods
     Fleet,
     /// A move of 200,000 jobs to another server, beside a script with BullMQ
@@ -102,6 +108,7 @@ struct Settings {
     rounds: u32,
     span: Duration,
     stress: Duration,
+    watch: Duration,
     resources: u32,
     programs: PathBuf,
 }
@@ -126,6 +133,7 @@ async fn main() -> anyhow::Result<()> {
         rounds,
         seconds,
         stress,
+        watch,
         resources,
         programs,
     } = Args::parse();
@@ -136,6 +144,7 @@ async fn main() -> anyhow::Result<()> {
         rounds,
         span: Duration::from_secs(seconds),
         stress: Duration::from_secs(stress),
+        watch: Duration::from_secs(watch),
         resources,
         programs,
     };
@@ -148,6 +157,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Ticks => vec![ticks::run(&settings).await?],
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
+            Part::Scale => vec![Box::pin(scale::run(&settings)).await?],
             Part::Fleet => vec![fleet::run(&settings).await?],
             Part::Everyday => vec![everyday::run(&settings).await?],
             Part::Commands => vec![commands::run(&settings).await?],

@@ -263,7 +263,7 @@ pub async fn applied(client: &Client, namespace: &str) -> anyhow::Result<()> {
 }
 
 /// Changes the app's port in a resource. Returns the time until its ConfigMap changes, in milliseconds.
-async fn edit(client: &Client, namespace: &str, port: i32) -> anyhow::Result<f64> {
+pub async fn edit(client: &Client, namespace: &str, port: i32) -> anyhow::Result<f64> {
     let resources = Api::<CabloyCluster>::namespaced(client.clone(), namespace);
     let maps = Api::<ConfigMap>::namespaced(client.clone(), namespace);
     let version = async || anyhow::Ok(maps.get("shop-0-agent").await?.resource_version());
@@ -278,6 +278,8 @@ async fn edit(client: &Client, namespace: &str, port: i32) -> anyhow::Result<f64
             begun.elapsed() < TIMEOUT,
             "the edit does not reach the ConfigMap"
         );
+        // Without a pause, these reads would take a core from a slow edit.
+        sleep(begun.elapsed() / 50).await;
     }
     Ok(begun.elapsed().as_secs_f64() * 1e3)
 }
@@ -328,7 +330,7 @@ impl Operator {
     }
 
     /// Returns the number of finished reconciliations.
-    async fn reconciles(&self) -> anyhow::Result<f64> {
+    pub async fn reconciles(&self) -> anyhow::Result<f64> {
         let text = get(self.address, "/metrics").await?;
         let count = text
             .lines()
