@@ -126,6 +126,9 @@ impl<'a> Reader<'a> {
     /// Appends the next elements to `copy` on the server `to`, where it expires unless the caller renames it. Returns
     /// false if there were none left.
     pub(crate) async fn copy_piece(&mut self, to: &OpenServer, copy: &[u8]) -> Result<bool, Error> {
+        if matches!(&self.source, Source::Stream(stream) if stream.needs_dump()) {
+            self.source = Source::Dump(dumps::read(&self.pieces).await?);
+        }
         match &mut self.source {
             Source::Elements(commands, _) => {
                 let add_piece = commands.add_piece;

@@ -6,7 +6,9 @@ local key, limit, line_cost, command = KEYS[1], assert(tonumber(ARGV[1])), asser
 
 -- Fields that a copy needs from each subcommand of XINFO. The others include whole entries.
 local INFO_FIELDS = {
-  STREAM = {'last-generated-id', 'entries-added', 'max-deleted-entry-id'},
+  STREAM = {
+    'last-generated-id', 'entries-added', 'max-deleted-entry-id', 'idmp-duration', 'idmp-maxsize', 'pids-tracked',
+  },
   GROUPS = {'name', 'last-delivered-id', 'entries-read'},
   CONSUMERS = {'name'},
 }

@@ -16,8 +16,34 @@ const PERMISSIONS: &str = "+xinfo +xpending +xgroup +xreadgroup +xclaim +xsetid"
 /// ID before that of any entry.
 const NO_ID: &str = "0-0";
 
-/// Last ID of a stream, and since Redis 7.0 the number of added entries and the highest deleted ID.
-type Head = (String, Option<u64>, Option<String>);
+/// What `XINFO STREAM` says about a stream.
+#[derive(Clone)]
+pub(super) struct Head {
+    last_id: String,
+    /// Number of added entries, and the highest deleted ID. Since Redis 7.0.
+    counters: Option<(u64, String)>,
+    /// For how many seconds `XADD IDMP` remembers an ID, and how many. Since Redis 8.6.
+    idempotency: Option<(u64, u64)>,
+    /// Whether the stream remembers such IDs now.
+    has_producers: bool,
+}
+
+impl Head {
+    async fn read(pieces: &Pieces<'_>) -> Result<Option<Self>, Error> {
+        type Number = Option<u64>;
+        type Fields = (String, Number, Option<String>, Number, Number, Number);
+        let mut rows: Vec<Fields> = pieces.read("XINFO", "STREAM").await?;
+        let Some((last_id, added, deleted_id, seconds, count, producers)) = rows.pop() else {
+            return Ok(None);
+        };
+        Ok(Some(Self {
+            last_id,
+            counters: added.zip(deleted_id),
+            idempotency: seconds.zip(count),
+            has_producers: producers.is_some_and(|producers| producers > 0),
+        }))
+    }
+}
 
 /// Name of a group, its last delivered ID, and since Redis 7.0 the number of entries that it has read.
 type Group = (Vec<u8>, String, Option<i64>);
@@ -60,9 +86,9 @@ impl StreamReader {
     /// Returns `None` if the stream no longer exists.
     pub(super) async fn open(pieces: &Pieces<'_>) -> Result<Option<Self>, Error> {
         let opened = async {
-            let mut heads: Vec<Head> = pieces.read("XINFO", "STREAM").await?;
+            let head = Head::read(pieces).await?;
             let groups = pieces.read("XINFO", "GROUPS").await?;
-            Ok(heads.pop().map(|head| Self {
+            Ok(head.map(|head| Self {
                 head,
                 groups,
                 position: Position::Start,
@@ -71,6 +97,12 @@ impl StreamReader {
         opened
             .await
             .map_err(|error| name_permissions(error, pieces.server))
+    }
+
+    /// Returns whether the stream remembers the IDs by which it drops a repeated `XADD IDMP`. No command lists them, so
+    /// only a dump keeps them.
+    pub(super) fn needs_dump(&self) -> bool {
+        self.head.has_producers
     }
 
     pub(super) async fn next(&mut self, pieces: &mut Pieces<'_>) -> Result<Option<Part>, Error> {
@@ -105,7 +137,14 @@ impl StreamReader {
                 (Part::Consumers(name_of(group), consumers), next)
             }
             Position::Pending(group, first) => {
-                let range = |count| (name_of(group), first.clone(), self.head.0.clone(), count);
+                let range = |count| {
+                    (
+                        name_of(group),
+                        first.clone(),
+                        self.head.last_id.clone(),
+                        count,
+                    )
+                };
                 let (pending, count): (Vec<Pending>, _) =
                     pieces.read_next("XPENDING", range).await?;
                 let next = match pending.get(count - 1).and_then(|(id, ..)| id_after(id)) {
@@ -116,7 +155,7 @@ impl StreamReader {
             }
             Position::Entries(first) => {
                 // The app may add entries faster than they are read, so the copy ends at the last ID of its start.
-                let range = |count| (first.clone(), self.head.0.clone(), "COUNT", count);
+                let range = |count| (first.clone(), self.head.last_id.clone(), "COUNT", count);
                 let (entries, count): (Vec<Entry>, _) = pieces.read_next("XRANGE", range).await?;
                 let next = entries.get(count - 1).and_then(|(id, _)| id_after(id));
                 let next = next.map_or(Position::End, Position::Entries);
@@ -156,7 +195,7 @@ impl Part {
                 .into_iter()
                 .flat_map(|(id, fields)| std::iter::once(id.into_bytes()).chain(fields))
                 .collect(),
-            Self::End((last_id, ..), _) => vec![last_id.into_bytes()],
+            Self::End(head, _) => vec![head.last_id.into_bytes()],
         }
     }
 
@@ -187,7 +226,13 @@ impl Part {
             Self::Pending(group, pending) => {
                 for (id, consumer, idle_ms, deliveries) in pending {
                     add_placeholder(write, id);
-                    let options = ("IDLE", idle_ms, "RETRYCOUNT", deliveries, "FORCE", "JUSTID");
+                    // After `XNACK`, an entry has no time of delivery, and any consumer may claim it at once.
+                    let delivery = if *idle_ms < 0 {
+                        ("TIME", 1)
+                    } else {
+                        ("IDLE", *idle_ms)
+                    };
+                    let options = (delivery, "RETRYCOUNT", deliveries, "FORCE", "JUSTID");
                     let claim = (copy, group, consumer, 0, id);
                     write.cmd("XCLAIM").arg(claim).arg(options);
                 }
@@ -198,20 +243,28 @@ impl Part {
                     write.cmd("XADD").arg((copy, id, fields));
                 }
             }
-            Self::End((last_id, ..), _) => {
-                write.cmd("XSETID").arg((copy, last_id));
+            Self::End(head, _) => {
+                write.cmd("XSETID").arg((copy, &head.last_id));
             }
         }
     }
 
-    /// Writes the counters from which Redis 7.0 computes the lag of a group. An earlier server has none, and refuses.
+    /// Writes the counters from which Redis 7.0 computes the lag of a group, and the settings of `XADD IDMP`. An earlier
+    /// server has no use for them, and refuses.
     pub(super) async fn write_counters(&self, to: &OpenServer, copy: &[u8]) -> Result<(), Error> {
-        let Self::End((last_id, Some(added), Some(deleted_id)), groups) = self else {
+        let Self::End(head, groups) = self else {
+            return Ok(());
+        };
+        let Some((added, deleted_id)) = &head.counters else {
             return Ok(());
         };
         let mut write = redis::pipe();
         let counters = ("ENTRIESADDED", added, "MAXDELETEDID", deleted_id);
-        write.cmd("XSETID").arg((copy, last_id)).arg(counters);
+        write.cmd("XSETID").arg((copy, &head.last_id)).arg(counters);
+        if let Some((seconds, count)) = head.idempotency {
+            let settings = ("IDMP-DURATION", seconds, "IDMP-MAXSIZE", count);
+            write.cmd("XCFGSET").arg(copy).arg(settings);
+        }
         for (name, last_id, read) in groups {
             if let Some(read) = read {
                 let position = ("SETID", copy, name, last_id, "ENTRIESREAD", read);

@@ -1,5 +1,7 @@
 //! Tests of copies of streams, and of keys that cannot be copied.
 
+use std::collections::HashMap;
+
 use cabloy_testkit::redis::{Redis, Version};
 use cabloy_testkit::{require, wait};
 use redis::Value;
@@ -108,6 +110,34 @@ async fn a_stream_moves_between_the_oldest_and_the_newest_version() {
         let [old, new] = programs.map(|program| Redis::builder().binary(program).start());
         streams_follow_their_originals(old, new).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_stream_keeps_its_released_messages_and_what_it_knows_of_producers() {
+    let newest = require!(Version::V8.program());
+    let [old, new] = [(); 2].map(|()| Redis::builder().binary(&newest).start());
+    let world = World::with("cabloy4", keys(), old, new);
+    let add = "XADD auth_shop:orders IDMP shop order-1 * order 1";
+    for line in [
+        "XADD auth_shop:log 1-1 a b",
+        "XCFGSET auth_shop:log IDMP-DURATION 3600",
+        "XGROUP CREATE auth_shop:log mail 0",
+        "XREADGROUP GROUP mail ann STREAMS auth_shop:log >",
+        "XNACK auth_shop:log mail FAIL IDS 1 1-1",
+        add,
+    ] {
+        run(&world.old, line);
+    }
+    world.edit(false);
+    world.done(&world.stage.agent("a").start()).await;
+
+    run(&world.new, add);
+    assert_eq!(world.new.run::<u32>(&["XLEN", "auth_shop:orders"]), 1);
+    let claim = ["XCLAIM", STREAM, "mail", "bob", "600000", "1-1", "JUSTID"];
+    assert_eq!(world.new.run::<Vec<String>>(&claim), ["1-1"]);
+    let info: HashMap<String, Value> = world.new.run(&["XINFO", "STREAM", STREAM]);
+    assert_eq!(info["idmp-duration"], Value::Int(3_600));
 }
 
 #[tokio::test(flavor = "multi_thread")]
