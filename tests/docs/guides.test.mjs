@@ -22,8 +22,8 @@ const EDITS = { replaces: (written, snippet) => ({ ...written, ...snippet }), me
 
 for (const [name, edit] of Object.entries(EDITS)) {
   test(`the file of the first app stays valid for a reader who ${name} sections, guide after guide`, () => {
-    const start = snippetsOf('docs/start/first-app.md').map(block => block.code);
-    const file = load(start.join(''), { schema: CORE_SCHEMA });
+    const [start] = snippetsOf('docs/start/first-app.md');
+    const file = load(start.code, { schema: CORE_SCHEMA });
     for (const guide of GUIDES) {
       const snippets = snippetsOf(guide);
       assert.ok(snippets.length > 0, `${guide} has no snippet`);
