@@ -359,8 +359,8 @@ problems! {
         /// An edit gives a role of a `generic` app another server, and the role's keys would stay on the old one. Pods
         /// keep the old settings.
         ///
-        /// Write `move: Copy` for that role to take the keys along, or `move: None` to leave them. For role `queue`, write
-        /// `queues.prefix` instead of `Copy`. See `docs/guides/redis-moves.md#a-generic-app`.
+        /// Write `move: Copy` for that role to take the keys along, or `move: None` to leave them. For role `queue`,
+        /// write `queues.prefix` instead of `Copy`. See `docs/start/generic-app.md#move-to-another-server`.
         MoveUndecided: Error, Redis, Operator, ClusterNotReady, None;
         /// An edit of Redis was applied, and no pod has tried its connections.
         ///

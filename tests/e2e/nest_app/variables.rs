@@ -52,7 +52,7 @@ async fn write_password(stage: &Testbed, password: &str) {
 
 /// Applies the three blocks of the guide, with the workloads and the migration of this app.
 async fn follow_the_guide(stage: &Testbed) {
-    let mut all = blocks("guides/redis.md", "With Sentinel, or with an address");
+    let mut all = blocks("start/generic-app.md", "With Sentinel, or with an address");
     let guide: Vec<Value> = all
         .drain(all.len() - 3..)
         .map(|(_, block)| serde_yaml::from_str(&block).unwrap())
