@@ -471,7 +471,6 @@ problems! {
         /// The agent cannot connect to a lock server.
         ///
         /// If the message says "has no ready pod", start Redis. Otherwise check host, port and network policies. See
-        /// `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
         /// `docs/guides/redis.md#test-a-server-from-a-pod`.
         Unreachable: Transient, Redis, Agent, RedisDown, Probe, [Blocks, LikelyEffect];
         /// A lock server does not answer in time. It has stalled, or is too distant.
@@ -539,8 +538,7 @@ problems! {
         /// The leader has not been able to use the server of a role for a minute.
         ///
         /// If the message says "has no ready pod", start Redis. Otherwise check host, password and network policies.
-        /// See `docs/guides/troubleshooting.md#the-service-of-redis-has-no-ready-pod` and
-        /// `docs/guides/redis.md#test-a-server-from-a-pod`.
+        /// See `docs/guides/redis.md#test-a-server-from-a-pod`.
         RoleUnreachable: Warning, Redis, Leader, RoleUnreachable, Load;
         /// A server may evict jobs, sessions or subscriptions. Its policy is not `noeviction`, and it has a role that
         /// holds more than caches, rate limits or broadcasts.
@@ -615,8 +613,7 @@ problems! {
         ///
         /// If the message says `OOMKilled`, raise the app's memory limit. Otherwise read the app's log, and check
         /// `app.port` and `app.healthPath`. An app without CabloyJS needs `framework: generic`. See
-        /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app` and
-        /// `docs/guides/troubleshooting.md#the-apps-port-is-closed`.
+        /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app`.
         AppUnhealthy: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks, LikelyCause];
         /// A pod has no command runner, which starts commands in the app's container. So the pod cannot run a
         /// startup task, and its app may start before a migration.
@@ -687,7 +684,7 @@ problems! {
         /// history. Or its free memory is unknown, so the history does not grow.
         ///
         /// Read the cause in the message, and check the lock server's memory and the permissions of the Redis user. See
-        /// `docs/reference/runs.md#history` and `docs/guides/redis.md#permissions`.
+        /// `docs/guides/troubleshooting.md#look-back` and `docs/guides/redis.md#permissions`.
         HistoryNotSaved: Hint, Redis, Agent, None, None;
         /// A pod has an agent that is older than the last release, for example after `kubectl rollout undo`. It keeps
         /// running, but may ignore parts of the resource, and `cabloy` refuses requests while it leads.
@@ -742,7 +739,8 @@ problems! {
         /// The last run of a schedule has no known result. Usually no result came before `timeout`.
         ///
         /// Read the app's log to see whether the work is done. After a timeout, raise `timeout`, or make the work
-        /// shorter. See `docs/operate/on-call.md#read-the-log` and `docs/reference/problems.md#reasons-of-a-run`.
+        /// shorter. See `docs/guides/troubleshooting.md#read-the-log` and
+        /// `docs/reference/problems.md#reasons-of-a-run`.
         TickUnknown: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
         /// The agent of an open run has stopped sending heartbeats. Its pod hangs, or its node is lost. The schedule
         /// shows `UNKNOWN`, with "the run stays open".
@@ -795,7 +793,7 @@ problems! {
         ScheduleDisabled: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
         /// A schedule is paused after a failure. It has `pauseOnFailure`.
         ///
-        /// Fix the cause. Then start a run manually, or edit the schedule. See `docs/operate/on-call.md#act`.
+        /// Fix the cause. Then start a run manually, or edit the schedule. See `docs/guides/troubleshooting.md#act`.
         SchedulePaused: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;
         /// A tenant is disabled or missing in the configuration of the app, so its jobs wait. The pods stay ready.
         ///
@@ -852,8 +850,7 @@ problems! {
     /// No pod of the operator is available. Apps and schedules keep running, but edits and manual runs wait, and the
     /// status of the resource may be old.
     ///
-    /// Check the operator's pods and its log. See `docs/guides/troubleshooting.md#the-resource-has-no-conditions` and
-    /// `docs/operate/on-call.md#if-the-operator-is-down`.
+    /// Check the operator's pods and its log. See `docs/guides/troubleshooting.md#the-operator-is-down`.
     OperatorDown in Accepted: Error, Operator, Operator, OperatorDown, None;
     /// Earlier ticks of a schedule failed or were missed, and have not been repeated or dismissed. The schedule itself
     /// works again.

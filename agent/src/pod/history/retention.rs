@@ -27,6 +27,8 @@ pub(super) enum Memory {
 impl Memory {
     /// Evaluates the figures of `INFO`. A `limit` of 0 means none.
     pub(super) fn from_usage(used: u64, limit: u64) -> Self {
+        // The app needs the memory more. From 90 % on, each list shrinks to `LAST_ROWS` and gets no new rows. From 97 %
+        // on, the lists are deleted.
         match used.saturating_mul(100).checked_div(limit) {
             Some(97..) => Self::Full,
             Some(90..) => Self::NearlyFull,
