@@ -2,6 +2,8 @@
 //
 // The app gets its stop signal and shuts down as usual. Only the last step waits, in the process that has started the
 // runner. A startup task may call the app, so for that the signal itself waits.
+// An app that does not exit at the signal, or never gets it from a wrapper such as `yarn start`, keeps working until
+// the commands have ended.
 'use strict';
 
 const {

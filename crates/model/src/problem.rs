@@ -619,7 +619,7 @@ problems! {
         /// startup task, and its app may start before a migration.
         ///
         /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
-        /// See `docs/reference/command-targets.md`.
+        /// See `docs/reference/calls.md#user-and-variables`.
         NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
         /// A Secret in `envFrom` sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that
         /// variable, and keeps only the flags of a ConfigMap.
@@ -631,7 +631,7 @@ problems! {
         ///
         /// Write `NODE_OPTIONS=` before a helper such as `wait-on`. Set the variables of a wrapper in the manifest
         /// too. Move its change of the user there, as `runAsUser`. See
-        /// `docs/reference/command-targets.md#user-and-variables`.
+        /// `docs/reference/calls.md#user-and-variables`.
         EnvironmentMismatch: Hint, Pods, Agent, None, None, [Caution];
         /// The app has not been warmed up.
         ///
