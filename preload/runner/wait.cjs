@@ -1,5 +1,7 @@
 // Holds a further container with the app's image until the migrations are done. The app's own container runs them, so
 // this one starts no runner.
+// Under `node --permission`, such a container starts only with `--allow-fs-read=*`, because this script reads /proc and
+// the agent's files.
 'use strict';
 
 const { block, isDraining, log, mainAncestorOfSelf, mayBoot } = require('./container.cjs');

@@ -425,12 +425,12 @@ problems! {
         ///
         /// Wait until the database has ended the statement. In your migration tool, release its lock, and mark the
         /// migration as applied if it has committed. Then run `cabloy run startup/NAME`, which lifts the block and
-        /// repeats nothing. See `docs/guides/migrations.md#if-the-migration-fails`.
+        /// repeats nothing. See `docs/guides/migrations.md#stopped-migrations`.
         StartupBlocked: Warning, App, Agent, WorkAtRisk, None;
         /// A startup task has been running for more than ten minutes.
         ///
         /// Read its log, and look for locks in the database. If it hangs, delete the pod that the message names. See
-        /// `docs/guides/migrations.md#if-the-migration-fails`.
+        /// `docs/guides/migrations.md#stopped-migrations`.
         StartupSlow: Warning, App, Agent, WorkAtRisk, None;
         /// The agent that runs a startup task has stopped sending heartbeats. Its pod hangs, or its node is lost.
         ///
@@ -439,7 +439,7 @@ problems! {
         StartupSilent: Warning, App, Agent, WorkAtRisk, None;
         /// A pod has pulled a new build under an old image tag outside a rollout, so a startup task has not run for it.
         ///
-        /// Run `kubectl rollout restart`, which runs the task. See `docs/guides/migrations.md#image-tags`.
+        /// Run `kubectl rollout restart`, which runs the task. See `docs/guides/migrations.md#when-it-runs-again`.
         ImageChanged: Warning, App, Operator, WorkAtRisk, None;
         /// A pod without the agent was ready before a startup task of its release was done. The warning stays for an
         /// hour, and makes no condition False.
