@@ -13,13 +13,14 @@ use serde_json::{Value, json};
 
 use crate::{cli::User, deploys::migration, ticks::ticking};
 
-const GUIDE: &str = include_str!("../../docs/operate/gitops.md");
+const GUIDE: &str = include_str!("../../docs/operate/deploys.md");
 
 /// Starts Argo CD in the network of the node. `dir/git` is its repository.
 async fn start(cluster: &Cluster, dir: &Path) -> [Process; 3] {
     let (sources, argocd) = tools::argo_cd().unwrap();
     let info = cluster.info();
-    let health = GUIDE
+    let (_, section) = GUIDE.split_once("### Flux and Argo CD").unwrap();
+    let health = section
         .split("```")
         .nth(1)
         .unwrap()

@@ -305,11 +305,11 @@ problems! {
         AppliedOverEnvFrom: Hint, Operator, Operator, None, None;
         /// A workload has several containers, and does not show which one runs the app.
         ///
-        /// Name the app's container in `workloads[].container`. See `docs/reference/workloads.md#container-and-port`.
+        /// Name the app's container in `workloads[].container`. See `docs/operate/deploys.md#container-and-port`.
         ContainerUnclear: Hint, Operator, Operator, None, None, [LikelyCause];
         /// The app's container has several ports, and does not show on which one the app listens.
         ///
-        /// Write the port in `app.port`. See `docs/reference/workloads.md#container-and-port`.
+        /// Write the port in `app.port`. See `docs/operate/deploys.md#container-and-port`.
         PortUnclear: Hint, Operator, Operator, None, None, [LikelyCause];
         /// The app has its data in another Redis database than the resource names. Its clients stay there, and it keeps
         /// serving.
@@ -379,7 +379,7 @@ problems! {
         RollingOut: Transient, Pods, Operator, ClusterNotReady, None, [Progress, LikelyEffect];
         /// A Deployment starts no new pod, because the operator cannot add its fields. Its old pods continue to serve.
         ///
-        /// Fix the other problem in the status. See `docs/reference/workloads.md#new-workloads`.
+        /// Fix the other problem in the status. See `docs/operate/deploys.md#new-workloads`.
         DeployWaiting: Error, Pods, Operator, ClusterNotReady, None, [LikelyEffect];
         /// Pods cannot be created, or do not become ready in time.
         ///
@@ -445,7 +445,7 @@ problems! {
         /// hour, and makes no condition False.
         ///
         /// Read the app's log for requests that failed, and retry the failed jobs. See
-        /// `docs/reference/workloads.md#new-workloads`.
+        /// `docs/operate/deploys.md#new-workloads`.
         StartupBypassed: Warning, App, Operator, WorkAtRisk, None, [Urgent];
         /// A pod runs an app startup, such as a migration by `fileVersion`. Or it waits for the lock of that app
         /// startup.

@@ -467,6 +467,7 @@ fn resolve_app(
         framework: app.framework,
         host: None,
         port: app.port(),
+        // If the port from the manifest is closed, the agent also tries this one, unless another container declares it.
         fallback_port: app
             .port
             .is_none()

@@ -215,7 +215,7 @@ async fn a_quota_that_refuses_config_maps_is_shown_in_the_status_and_in_an_event
 /// Runs the health check from the documentation. Redis has the same version of Lua as Argo CD.
 #[test]
 fn argo_cd_reads_the_conditions() {
-    let docs = include_str!("../../../docs/operate/gitops.md");
+    let docs = include_str!("../../../docs/operate/deploys.md");
     let (_, check) = docs
         .split_once("health.cabloy.io_CabloyCluster: |\n")
         .unwrap();

@@ -335,7 +335,7 @@ pub fn migrations_in_turn(calls: &[Call]) -> Result<(), String> {
 }
 
 /// Returns the part of the Deployment's spec that its owner wrote. It omits the fields that
-/// `docs/reference/workloads.md` lists as injected.
+/// `docs/operate/deploys.md` lists as injected.
 #[must_use]
 pub fn owner_part(deployment: &Deployment) -> Value {
     let mut spec = serde_json::to_value(&deployment.spec).unwrap_or_default();
