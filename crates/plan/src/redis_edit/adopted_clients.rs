@@ -17,7 +17,7 @@ pub(crate) struct AdoptedClients {
 }
 
 impl AdoptedClients {
-    /// Returns the part of `boot.json`.
+    /// Returns the field `adoption` of `boot.json`.
     pub(crate) fn for_boot(&self) -> Adoption {
         Adoption {
             clients: self.earlier.clone(),

@@ -62,7 +62,8 @@ impl Boot {
         implied.chain(listed).collect()
     }
 
-    /// Returns what a client of this boot has used, unless that is known to be its role.
+    /// Returns the settings with which the preload must compare a client's role, for a client that has run with this
+    /// boot `ConfigMap`. Returns `None` if the client is known to have used its role, and so needs no comparison.
     fn earlier_settings(&self, name: &str) -> Option<EarlierSettings> {
         let adoption = self.file.adoption.as_ref();
         if let Some(earlier) = adoption.and_then(|adoption| adoption.clients.get(name)) {
@@ -126,7 +127,8 @@ pub(super) fn adopted_clients(
             }
             None => {}
         }
-        // Another `boot.json` would replace the pods, so a client that follows stays listed until its next edit.
+        // Removing a client from this list changes `boot.json`, which replaces the pods. So a client that follows the
+        // resource stays listed until an edit of its role replaces the pods anyway.
         if !is_edited || state != Some(ClientState::Follows) || known.get(name) != state {
             adopted
                 .earlier
@@ -136,7 +138,7 @@ pub(super) fn adopted_clients(
     adopted
 }
 
-/// Returns whether the user's word takes the place of the comparison.
+/// Returns whether the client takes the server of its role without a comparison, as when the user writes `move: None`.
 fn is_waived(
     validated: &ValidatedCluster,
     role: &str,
@@ -146,7 +148,8 @@ fn is_waived(
     let written = validated.spec.redis.roles.get(role);
     let starts_empty = written.is_some_and(|role| role.data_move == Some(DataMove::None));
     match earlier {
-        // The `move` of role `default` may be older than the upgrade, which must change nothing.
+        // The user may have written `move: None` for role `default` before an upgrade of the operator. It does not
+        // waive the comparison, because an upgrade must not lead a client to another server.
         EarlierSettings::OwnOver(_) => starts_empty && role != DEFAULT_CONNECTION,
         // Without agents, no report ever ends the comparison, and the app would follow no edit.
         EarlierSettings::Own | EarlierSettings::Connection(_) => {
@@ -158,7 +161,8 @@ fn is_waived(
 /// Returns the settings with which the app works. Pods that have been ready count first, and among equals the newest.
 fn working_boot<'a>(validated: &ValidatedCluster, observed: &'a ObservedState) -> Option<&'a Boot> {
     let used = observed.used_boots();
-    // `kubectl replace` leaves no pod and no template with our fields.
+    // After `kubectl replace`, no pod and no template may name a boot `ConfigMap` any more. So if the app has worked,
+    // also consider the unused boot `ConfigMaps` that were created since the resource.
     let file = observed.agent_file.as_ref();
     let has_worked = file.is_some_and(|file| !file.switchovers.active.is_empty());
     let is_of_this_resource = |map: &ConfigMap| {
@@ -169,14 +173,18 @@ fn working_boot<'a>(validated: &ValidatedCluster, observed: &'a ObservedState) -
         .boots()
         .filter(|(name, map, _)| used.contains_key(name) || is_of_this_resource(map))
         .max_by_key(|(name, map, boot)| {
-            // Times have whole seconds, and one reconcile writes kept settings after all others.
+            // Creation times have whole seconds, so two can be equal. Then the `ConfigMap` that a removal has left in
+            // the workload is the newer one, because a reconcile writes it after all others.
             let created = (&map.metadata.creation_timestamp, boot.is_left_over);
             (used.get(name), created)
         })
         .map(|(_, _, boot)| boot)
 }
 
-/// The file of an earlier resource says nothing about an app that has run without one since.
+/// Returns the stored states of the clients.
+///
+/// Without a working boot `ConfigMap` (`before`), the app has last run on its own settings. The states in `leader.json`
+/// may then come from an earlier resource, so they are ignored.
 fn known_states(before: Option<&Boot>, observed: &ObservedState) -> ClientStates {
     match (before, &observed.agent_file) {
         (Some(before), _) if before.is_left_over => {
@@ -198,7 +206,8 @@ fn has_run(workload: &Workload, validated: &ValidatedCluster, observed: &Observe
     let Some(created) = live.created() else {
         return false;
     };
-    // Its boot `ConfigMap` is lost, and the app may have moved since it last used its own settings.
+    // The workload has our fields, but its boot `ConfigMap` is lost. An edit may have moved the data since the app last
+    // used its own settings, so the clients must not return to those settings.
     if live.is_injected() {
         return false;
     }
@@ -253,7 +262,8 @@ fn common_place(
     is_common.then(|| first.clone())
 }
 
-/// Each workload has its own manifest, so each one that runs must have a say.
+/// Returns whether any pod has reported on its clients, and so has a pod of each workload with ready pods. One report
+/// is not enough, because each workload's manifest can give the app other Redis settings.
 fn have_all_reported(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
     let has_report = |live: &LiveWorkload| {
         let pods = observed.pods_of(live);
@@ -267,7 +277,8 @@ fn have_all_reported(validated: &ValidatedCluster, observed: &ObservedState) -> 
             .all(|live| !live.has_ready_pod() || has_report(live))
 }
 
-/// Returns whether nothing names another server for a client any more. Otherwise its data would move from there.
+/// Returns whether all pods have the same server for a client, and no move or switchover of its data is open. If the
+/// client counted as following the resource before that, its data would move from a server that it may never have used.
 fn is_at_rest(name: &str, observed: &ObservedState) -> bool {
     let servers: BTreeSet<_> = observed
         .used_settings()

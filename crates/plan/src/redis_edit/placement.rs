@@ -1,8 +1,9 @@
 //! Derives the table that says where each Redis client of the app has its data, and what an edit does with the data.
 //!
-//! The test of an edit, switchovers and moves must agree on both. Otherwise one of them would take data from a server
-//! on which it has never been. So [`Placements::derive`] decides, and they read its rows. The table is not stored: each
-//! reconcile derives it from the resource, the boot `ConfigMaps` of the pods, and `leader.json`.
+//! The test of an edit, switchovers and moves must agree on these two facts. Otherwise one of them could try to take
+//! data from a server that has never had the data. So only [`Placements::derive`] decides, and all three read its rows.
+//! The table is not stored: each reconcile derives it from the resource, the boot `ConfigMaps` of the pods, and
+//! `leader.json`.
 
 mod generic;
 mod keys;
@@ -36,7 +37,8 @@ pub(crate) struct Placement {
     pub wanted: NamedClient,
     /// Whether `used` and `active` tell where its data is.
     pub data: DataAt,
-    /// Whether no process has said yet if the client has used the connection that an edit leaves.
+    /// Whether the resource has taken the client over, and the pods have not reported yet if it follows the resource.
+    /// Until then, the client may never have used the connection that an edit leaves.
     pub awaits_report: bool,
     /// Servers that the pods have for it, or will have.
     pub used: Vec<UsedServer>,
@@ -44,7 +46,7 @@ pub(crate) struct Placement {
     pub active: Option<Location>,
     /// What a switchover does with its keys. `None` for `queue` and in a generic app, which never borrow a server.
     pub switched: Option<SwitchedClient>,
-    /// What a move does with its keys. `None` if no prefix tells them from others.
+    /// What a move does with the client's keys. `None` if no prefix distinguishes them from other keys.
     pub keys: Option<ClientKeys>,
     /// Its jobs or its messages, if a move takes them.
     pub jobs_or_messages: Option<Route>,
@@ -77,7 +79,8 @@ impl DataAt {
         }
     }
 
-    /// Returns whether the data may be elsewhere than the resource has said, so that none must move.
+    /// Returns whether the client's data must not move, because it may be on a server that the resource has never
+    /// named.
     pub(crate) fn stays(self) -> bool {
         match self {
             Self::NamedServers => false,
@@ -227,7 +230,7 @@ impl Placements {
         self.rows.iter()
     }
 
-    /// Returns whether no data of a client must move, because it may be elsewhere than the resource has said.
+    /// Returns whether a client's data must not move, because it may be on a server that the resource has never named.
     pub(crate) fn stays(&self, client: &str) -> bool {
         self.rows.get(client).is_some_and(|row| row.data.stays())
     }

@@ -41,7 +41,8 @@ pub fn edit_id(validated: &ValidatedCluster) -> String {
     hex(&[json!(validated.connections()).to_string().as_bytes()], 10)
 }
 
-/// Returns the resource to apply: `wanted`, with the applied Redis settings while its own have not passed their test.
+/// Returns the resource to apply. This is `wanted`, but with the previous Redis settings until the edited settings have
+/// passed their test.
 #[must_use]
 pub fn test_edit(
     wanted: ValidatedCluster,
@@ -63,7 +64,8 @@ pub fn test_edit(
     }
 }
 
-/// Returns whether there are agents, and an edit, an unverified connection or a request to skip a test concerns them.
+/// Returns whether the pods have agents, and there is an edit of Redis, an unverified connection, or a request to skip
+/// a test.
 fn needs_preflight(wanted: &ValidatedCluster, file: &AgentFile) -> bool {
     if wanted.agent.is_none() {
         return false;
@@ -89,7 +91,8 @@ enum Preflight {
     Pending(DeferredEdit),
     /// A changed connection fails, or it has failed and its new result is missing.
     Failed(DeferredEdit, TestFailure),
-    /// Keys would stay behind, and their role does not say whether they may.
+    /// The edit would leave keys on the old server, and the user has not chosen `move: Copy` or `move: None` for their
+    /// role.
     Undecided(DeferredEdit),
     /// An annotation skips the test of these settings.
     Skipped,
@@ -120,7 +123,7 @@ struct Edit<'a> {
     working: Vec<RoleConnection>,
     /// Connections that were applied without a successful test, and still have none.
     unverified: Vec<Unverified>,
-    /// Test of the wanted connections. Other connections start a new test.
+    /// Test of the wanted connections. If the user edits the connections again, a new test starts.
     test: EditTest,
     borrowed: BorrowedServers,
     /// Old connections that agents search for keys.
@@ -152,8 +155,8 @@ impl<'a> Edit<'a> {
             BorrowedServers::evaluate(&placements, &results, test.refused_since, observed.at);
         test.refused_since = borrowed.refused_since;
         let searches = searches(&wanted, &placements);
-        // Keep `MoveUndecided` while the old server is away, or no agent has answered yet. A server that was dead before
-        // the edit raises no question, so that an app can leave it at once.
+        // If no agent has an answer from the old server now, as during its restart, keep the last result, and with it
+        // `MoveUndecided`. A server that was dead before the edit has no such result, so the app can leave it at once.
         let asked = std::mem::take(&mut test.undecided);
         for Unverified { connection, .. } in &searches {
             let RoleConnection { role, client } = connection;
@@ -197,7 +200,8 @@ impl<'a> Edit<'a> {
             if let Some(failure) = self.failure(&changed) {
                 return Preflight::Failed(DeferredEdit { applied, changed }, failure);
             }
-            // Other edits keep their servers, even while pods from before the last one run.
+            // Only an edit of the connections waits for the search for keys. Pods from before an earlier edit may still
+            // name an old server, which must not delay an edit of other fields.
             let is_edited = applied.connections() != self.wanted.connections();
             if is_edited && !self.test.undecided.is_empty() {
                 return Preflight::Undecided(DeferredEdit { applied, changed });
@@ -231,7 +235,8 @@ impl<'a> Edit<'a> {
             ..self.wanted.spec.clone()
         };
         if self.wanted.implies_merge {
-            // The user did not write it, so `validate` decides again whether the applied settings need it.
+            // The user did not write `configMerge`: the edited settings imply it. Let `validate` decide again whether
+            // the applied settings need it.
             spec.app.config_merge = None;
         }
         validate(&self.wanted.identity, &spec, requests, self.observed.at).ok()
@@ -253,7 +258,8 @@ impl<'a> Edit<'a> {
             return Some(failure);
         }
 
-        // Silence after a failure is no success, so this wait has no timeout.
+        // The last test failed. If a result is missing now, as after a restart of the agents, keep the failure without
+        // a timeout. Otherwise the broken edit would apply.
         let last_failure = self.test.failure.as_ref()?;
         let lacks_result = self.results.awaits_any(changed) || !self.results.has_all(changed);
         lacks_result.then(|| last_failure.clone())
@@ -269,7 +275,8 @@ impl<'a> Edit<'a> {
         let DeferredEdit { applied, changed } = deferred;
         let mut unverified = self.unverified;
         for mut entry in unverified_entries(changed, Blocks::Edit, &self.wanted) {
-            // After the edit has applied, the movers ask instead, and a person can confirm.
+            // Agents check the new server for foreign keys only while the edit is deferred. Once the edit has applied,
+            // the agent that moves the data makes this check, and the user can override it with a confirmation.
             entry.incoming = incoming_keys(
                 &self.wanted,
                 &self.placements,
@@ -365,7 +372,8 @@ fn searches(wanted: &ValidatedCluster, placements: &Placements) -> Vec<Unverifie
         .collect()
 }
 
-/// Returns the connections of pods that have been ready. So a revert needs no test while such a pod exists.
+/// Returns the connections of pods that have been ready. They need no test, so a revert applies at once while such a
+/// pod exists.
 fn working_connections(observed: &ObservedState) -> Vec<RoleConnection> {
     observed
         .used_settings()

@@ -42,9 +42,10 @@ const KEPT_FOR: &str = "kept-for";
 pub enum Removal {
     /// The workload becomes as its owner wrote it.
     Everything,
-    /// It becomes so on request, although the app's own settings lead away from these servers.
+    /// The workload becomes as its owner wrote it, because an annotation asks for that. But the app's own settings do
+    /// not lead to its data. The text names the servers that have the data.
     EverythingDespiteData(String),
-    /// It loses the agent, and keeps the way to its data.
+    /// The workload loses the agent, and keeps the preload with the settings that lead to its data.
     Agent(Box<KeptSettings>),
     /// An agent may commit a switchover at any moment, so it is unknown which server has the data.
     AwaitsSwitchover,
@@ -53,7 +54,8 @@ pub enum Removal {
 /// Settings that stay in a workload.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeptSettings {
-    /// Their boot `ConfigMap`. It has none of our labels, so no cleanup finds it, and it ends with the workload.
+    /// Boot `ConfigMap` with these settings. It has none of our labels, so the operator's cleanup ignores it. The
+    /// workload owns it, so Kubernetes deletes it with the workload.
     pub config_map: ConfigMap,
     /// Fields that replace the injected ones.
     pub fields: InjectedFields,
@@ -90,7 +92,8 @@ pub fn plan_removal(
     let reports = current_reports(reference, live, observed);
     let manifest = manifest_digest(live, &fields);
     if live.refuses_injection() {
-        // A workload with kept settings has no agent that could report. But its own settings were wrong at the removal.
+        // A workload that has only kept settings has no agent to report. `KEPT_FOR` then shows that the app's own
+        // settings did not lead to its data at the removal, and that its images and variables have not changed since.
         let kept_for = map.data.as_ref().and_then(|data| data.get(KEPT_FOR));
         let leads_elsewhere =
             kept_for == Some(&manifest) || reports.iter().any(|report| !report.has_own_settings);
@@ -172,7 +175,8 @@ pub fn plan_removal(
     })))
 }
 
-/// Returns whether the app serves on its own settings. The resource's may be the reason why no other pod has started.
+/// Returns whether the app serves without the preload, on its own settings. The workload must then keep nothing,
+/// because the resource's settings may be the reason why no injected pod has become ready.
 fn runs_without_preload(
     (reference, live): (&WorkloadRef, &LiveWorkload),
     file: &BootFile,
@@ -197,8 +201,8 @@ fn runs_without_preload(
     is_first_adoption && !has_worked && observed.ready_without_agent(live, reference.kind) > 0
 }
 
-/// Returns what the pods say about the app's own settings. Only those of the present template know its image and its
-/// variables, so there is nothing during a rollout.
+/// Returns what the pods report about the app's own settings. Those depend on the image and the variables of the
+/// present pod template, so this returns no report during a rollout.
 fn current_reports<'a>(
     reference: &WorkloadRef,
     live: &LiveWorkload,
@@ -225,7 +229,8 @@ fn manifest_digest(live: &LiveWorkload, fields: &InjectedFields) -> String {
     hex(&[json!(Vec::from_iter(sources)).to_string().as_bytes()], 10)
 }
 
-/// Removes from `boot.json` what depends on the agent. It keeps the form of its release, like the scripts beside it.
+/// Removes the fields that need the agent from `boot.json`. All other fields keep the format of the release that wrote
+/// the file, because the kept scripts come from that release too.
 fn remove_agent(
     settings: &mut Value,
     file: &BootFile,

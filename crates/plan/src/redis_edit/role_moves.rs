@@ -125,13 +125,14 @@ pub(super) fn plan(
     }
 
     let mut former = former_servers(validated, observed, placements, &open, &ended);
-    // A switchover has taken care of the keys of its roles.
+    // Do not record a server that a role has left by a switchover, which has handled the role's keys already.
     former.retain(|server| {
         let has_jobs = validated
             .role_data
             .iter()
             .any(|data| data.role == server.role && matches!(data.data, MovedData::Jobs { .. }));
-        // The only connection of Vona may have had its keys on another server than its jobs.
+        // A switchover takes no jobs, so keep the result of their move. If Vona has a single connection, the same role
+        // has both keys and jobs, and they may have been on different servers.
         if has_jobs && !placements.stays(QUEUE_ROLE) && server.end != MoveEnd::NotWanted {
             return true;
         }
@@ -160,7 +161,7 @@ pub(super) fn plan(
     }
 }
 
-/// Returns the server of a role with the paths that the old server of a move has.
+/// Returns the server of a role in the same form as `RoleMove::from`: with the paths that name its Secrets.
 fn named_client(validated: &ValidatedCluster, role: &str) -> Option<RedisClient> {
     Some(validated.role(role)?.connections().next()?.client)
 }
@@ -270,8 +271,9 @@ pub fn pods_on_old_server<'a>(
 /// Returns whether a move whose old server no pod uses has ended.
 fn has_ended(validated: &ValidatedCluster, observed: &ObservedState, role_move: &RoleMove) -> bool {
     let id = (role_move.role.clone(), role_move.id);
-    // Only a leader takes over the state of native schedules, and only while the move is open. It reads those that the
-    // app has added to the new server, so a pod that only leads to claim a migration is too early.
+    // Only a leader takes over the state of native schedules, and only while the move is open. The leader needs the
+    // schedules that the app has added to the new server. So wait for a ready leader: a pod that only leads to claim a
+    // migration has not added them yet.
     let awaits_leader = validated.guard.is_some()
         && matches!(role_move.data, MovedData::Jobs { .. })
         && !has_ready_leader(observed);
@@ -292,8 +294,8 @@ fn has_lost_old_server(progress: &RoleMoveProgress, observed: &ObservedState) ->
     progress.error.is_some() && lost_at.is_some_and(|lost_at| lost_at <= observed.at)
 }
 
-/// Returns whether the leader is ready, and its pod still runs. The last answer of one that has ended counts a little
-/// longer.
+/// Returns whether the leader is ready, and its pod still runs. The pod is checked too, because the operator keeps a
+/// leader's last status for a short time after its pod has ended.
 fn has_ready_leader(observed: &ObservedState) -> bool {
     observed.leader.as_ref().is_some_and(|leader| {
         let mut pods = observed.pods.iter();
@@ -324,7 +326,8 @@ pub fn progress<'a>(
         })
 }
 
-/// Returns whether keys have stayed on a server that the app may miss, and that the user has not given up.
+/// Returns whether the server `from` still has keys that were not copied, that the app may need, and for whose role the
+/// user has not written `move`.
 fn has_keys_left(
     validated: &ValidatedCluster,
     former: &[FormerServer],

@@ -105,7 +105,8 @@ impl Planner<'_> {
             if reports.has_voided(&open.stage) {
                 open.stage = Stage::Borrowing;
             } else if is_withdrawing && (self.is_abandoned(&open) || is_lost) {
-                // No agent can answer, and the old server has the best data that is left.
+                // Drop the switchover without waiting for the withdrawal. The user has abandoned it, or no agent can
+                // read the register on the new server. The old server has the best data that is left.
                 continue;
             }
             self.next.state.open.push(open);
@@ -145,7 +146,8 @@ impl Planner<'_> {
         self.next.state.finished.push(finished);
     }
 
-    /// Takes the server of a client as the active one if all pods have it, and one of them has worked with it.
+    /// Records the server of a client as its active one if all pods name that server, and one of these pods has been
+    /// ready.
     fn learn_active_servers(&mut self) {
         let Self { boots, wanted, .. } = self;
         let state = &mut self.next.state;
@@ -157,13 +159,15 @@ impl Planner<'_> {
             wanted.contains_key(name) || is_used || is_switching
         });
 
-        // A move and a switchover would copy the same keys.
+        // While keys or messages move, record no new active server. That would start a switchover, which would copy the
+        // same keys as the move.
         let file = self.observed.agent_file.iter();
         let has_move = file
             .flat_map(|file| &file.moves)
             .any(|open| !matches!(open.data, MovedData::Jobs { .. }));
 
-        // If the edit restarts no pod, the same switchover would start again and again.
+        // After a switchover was given up, the pods may still all name the old server, if the edit restarts no pod.
+        // Recording that server as active again would start the same switchover again and again.
         let has_had_switchover = state.last_id > 0 || !state.given_up.is_empty();
         let was_given_up = |name: &str, server: &str| {
             let wanted = wanted.get(name);
@@ -181,10 +185,12 @@ impl Planner<'_> {
                 continue;
             }
             match state.active.get_mut(name) {
-                // The login may be new. No process borrows, so none depends on the old one.
+                // The server is the same, but its login may have changed. No process borrows the server, so none needs
+                // the old login.
                 Some(active) if active.location.server == location.server => {
                     active.location = location.clone();
-                    // A switchover that was dropped may have left a commit behind, which no later one must find.
+                    // A dropped switchover may have left a commit in its register. The number is part of the register's
+                    // key, so raise it: the next switchover must not find that commit.
                     if !state.open.iter().any(|open| open.has_client(name)) {
                         active.number = active.number.max(state.last_id + 1);
                     }
@@ -204,8 +210,9 @@ impl Planner<'_> {
 
     /// Plans no switchover for clients whose data has never been on their active server.
     ///
-    /// One whose switchover is open already stays in it, without its keys, if other clients need it. Processes would
-    /// otherwise stop borrowing for all of them.
+    /// If such a client is part of an open switchover that other clients need, it stays in that switchover, but its
+    /// keys are not copied. Removing it would make the processes stop borrowing the old server for all clients of the
+    /// register.
     fn forget_unused_servers(&mut self) {
         let stays = |name: &str| self.placements.stays(name);
         for Register { names, .. } in self.wanted_registers() {
@@ -251,7 +258,8 @@ impl Planner<'_> {
                 Some(obstacle) => self.next.notices.push(notices::given_up(open, obstacle)),
             }
         }
-        // The test of the edit can find this obstacle, so there may be no open switchover.
+        // The test of an edit can find that the old server refuses new pods before any switchover is open. So go
+        // through the wanted registers here, not through the open switchovers.
         for register in self.wanted_registers() {
             let obstacle = register.names.iter().find_map(|name| obstacles.get(name));
             if let Some(Obstacle::OldServerRefuses(reason)) = obstacle {
@@ -268,7 +276,7 @@ impl Planner<'_> {
         obstacles
     }
 
-    /// Lets the edit go on as a plain rollout, in which moves copy the keys as far as they can.
+    /// Lets the edit continue as a plain rollout, in which moves copy the keys as far as they can.
     fn fall_back_to_rollout(&mut self, register: &Register, reason: &str) {
         let clients = self.switched_clients(register);
         let notice = notices::plain_rollout(register, &clients, reason);
@@ -357,7 +365,11 @@ impl Planner<'_> {
         open
     }
 
-    /// A confirmation answers only the question that was open. One of the ownership must not drop keys later.
+    /// Applies the user's confirmations to a switchover.
+    ///
+    /// A user can confirm two things: that the keys belong to this app, and that keys which cannot be copied may be
+    /// skipped. The first must not imply the second. So if keys need skipping after the ownership was confirmed, the
+    /// second confirmation gets an ID of its own, `skip_id`.
     fn apply_confirmations(
         &mut self,
         open: &mut Switchover,
@@ -376,7 +388,8 @@ impl Planner<'_> {
             Some(skip_id) => is_named(open, skip_id, confirmed),
             None => is_id_confirmed && (was_skipping || reports.can_skip_keys()),
         };
-        // The second confirmation overwrites the annotation of the first.
+        // Both confirmations use the same annotation, so the second overwrites the first. Skipping keys therefore
+        // confirms the ownership too.
         open.is_confirmed = is_id_confirmed || open.skips_keys;
     }
 

@@ -15,7 +15,8 @@ use crate::{observed::ObservedState, validate::ValidatedCluster};
 /// Returns the message of the problem, if a client does not follow the resource. It ends with a merge patch in YAML.
 #[must_use]
 pub fn adoption_advice(validated: &ValidatedCluster, observed: &ObservedState) -> Option<String> {
-    // Pods from before the last edit cannot know whether that has helped.
+    // Use only the reports of pods with the present settings. Older pods cannot show whether the last edit has solved
+    // the problem.
     let wanted = validated.connections();
     let mut boots = observed.connections(observed.used_boots().into_keys());
     boots.retain(|_, connections| *connections == wanted);
@@ -126,7 +127,8 @@ fn uses_default(validated: &ValidatedCluster, client: &str) -> bool {
     })
 }
 
-/// Returns the place of most clients, if none of those that use the connection `default` follows it.
+/// Returns the server and database to advise for the connection `default`: the place where most of its clients have
+/// stayed. Returns `None` if any client of that connection follows the resource, and so needs the connection as it is.
 fn common_place<'a>(
     validated: &ValidatedCluster,
     kept: &BTreeMap<&str, &'a KeptClient>,
@@ -201,7 +203,7 @@ fn connection(
     connection
 }
 
-/// Returns YAML in flow style. Its texts come from the app, so they have the quotes of JSON.
+/// Returns YAML in flow style. Strings come from the app and may have any character, so they are quoted as in JSON.
 fn flow(value: &Value) -> String {
     let Value::Object(fields) = value else {
         return value.to_string();

@@ -90,7 +90,7 @@ pub(super) fn in_switchover(
     switched
 }
 
-/// Returns what a move does with the keys of a client, or `None` if no prefix tells them from others.
+/// Returns what a move does with the keys of a client, or `None` if no prefix distinguishes them from other keys.
 pub(super) fn in_move(
     validated: &ValidatedCluster,
     observed: &ObservedState,
@@ -131,7 +131,8 @@ pub(super) fn in_move(
             && !matches!(contents, RoleContents::Locks | RoleContents::Counters)
     };
     let mut sources = pods.of_client(known_as);
-    // No key is renamed, so those with a former prefix stay behind.
+    // A copy does not rename keys. So if the edit also changes `keyPrefix`, nothing is copied from a server on which
+    // the keys have the old prefix.
     sources.retain(|used| {
         let written = used.client.key_prefix.clone();
         let before = written.or_else(|| usual_prefix(app.framework, &app.name, name));

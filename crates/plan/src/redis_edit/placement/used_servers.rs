@@ -22,14 +22,15 @@ pub(crate) struct UsedServer {
     pub client: RedisClient,
     /// Whether any of these pods has ever been ready.
     pub was_ready: bool,
-    /// Whether an edit has named it, and no agent has connected.
+    /// Whether an edit has introduced this server, and no agent has connected to it yet.
     pub is_unverified: bool,
     /// Names of the boot `ConfigMaps` of these pods.
     pub boots: Vec<String>,
 }
 
 impl UsedServer {
-    /// Returns the server of a switchover that was given up. Its last pod may be gone, but others have borrowed it.
+    /// Returns the old server of a switchover that was given up. No pod's boot `ConfigMap` may name that server any
+    /// more, but new pods have borrowed it, so it has the data.
     pub(super) fn borrowed(client: &RedisClient) -> Self {
         Self {
             client: client.clone(),
@@ -96,7 +97,8 @@ impl<'a> PodServers<'a> {
             .map(|connection| &connection.role)
     }
 
-    /// Returns the servers of a client, without those that have kept all their pods unready.
+    /// Returns the servers that pods have for a client. Leaves out an unverified connection that keeps its pods
+    /// unready.
     pub(crate) fn of_client(&self, name: &str) -> Vec<UsedServer> {
         let mut used: Vec<UsedServer> = Vec::new();
         for BootServers {

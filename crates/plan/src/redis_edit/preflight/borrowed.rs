@@ -21,14 +21,14 @@ pub(super) struct BorrowedServers {
     /// Connections that agents must test.
     pub entries: Vec<Unverified>,
     pub refused_since: Option<Timestamp>,
-    /// Whether a server refuses new pods, and may still stop doing so.
+    /// Whether a server refuses new pods, but not yet for long enough to give up the switchover.
     pub may_recover: bool,
-    /// Refusals that have lasted long enough, by the ID of the location.
+    /// Reason for each refusal that has lasted long enough to give up the switchover, by the ID of the location.
     pub refusals: BTreeMap<String, String>,
 }
 
 impl BorrowedServers {
-    /// `refused_since` is that of the last reconcile.
+    /// Evaluates the agents' tests of the old servers. `refused_since` is the value that the last reconcile has stored.
     pub(super) fn evaluate(
         placements: &Placements,
         results: &TestResults<'_>,

@@ -60,7 +60,8 @@ impl<'a> TestResults<'a> {
             .any(ConnectionTest::is_verified)
     }
 
-    /// Returns whether a search of an old server has not shown it to be empty. `None` if the server has answered no agent.
+    /// Returns whether an old server may have keys that would stay behind: some agent's search has not found it empty.
+    /// Returns `None` if no agent has reached the server.
     pub(super) fn may_have_keys(&self, connection: &RoleConnection) -> Option<bool> {
         let mut answers = self.tests_of_all_agents(connection);
         answers.retain(|test| test.is_verified());
@@ -152,7 +153,8 @@ impl<'a> TestResults<'a> {
             return failed.error.as_ref();
         }
 
-        // Without the password of the masters, a new agent loads nothing, and so it tests nothing.
+        // A new agent cannot load its configuration without the password of the election's masters, so it tests
+        // nothing. Count its missing Secret as the error of the connections that its pod has.
         let missing = agents
             .iter()
             .filter(|agent| agent.config.hash.is_none())

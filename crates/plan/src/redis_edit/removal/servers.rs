@@ -1,4 +1,7 @@
-//! Finds the servers that have the data of a workload's clients. During an edit, those are not the ones of its pods.
+//! Finds the servers that have the data of a workload's clients.
+//!
+//! During an edit, they can differ from the servers in the pods' boot `ConfigMap`, because new pods borrow the old
+//! server until the switchover commits.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +20,8 @@ use crate::{
     redis_edit::switchovers::SwitchoverReports,
 };
 
-/// Servers of the roles. Their files have the paths that name their Secrets.
+/// Servers of the roles. Their passwords and certificates have the paths that name their Secrets, not the paths in the
+/// pod.
 pub(super) struct Servers {
     roles: BTreeMap<String, Vec<RedisClient>>,
     /// Whether any of them differs from the boot `ConfigMap`.
@@ -130,7 +134,7 @@ impl Servers {
         !self.is_redirected && self.with_jobs.is_empty()
     }
 
-    /// Writes them into `boot.json` and into the files of the roles.
+    /// Writes the servers into `boot.json` and into the files of the roles, if they differ from the boot `ConfigMap`.
     pub(super) fn write(
         &self,
         settings: &mut Value,
@@ -158,7 +162,8 @@ impl Servers {
         Ok(())
     }
 
-    /// Names each server with its roles. A client that has never followed its role counts where it is.
+    /// Describes each server with its roles. A client that has never followed its role is listed under the server that
+    /// it really uses.
     pub(super) fn describe(&self, observed: &ObservedState) -> String {
         let mut used = self.roles.clone();
         for report in observed.client_reports(&observed.pods) {

@@ -15,7 +15,8 @@ use crate::observed::ObservedState;
 pub(super) fn link(open: &mut [RoleMove], before: &[RoleMove], observed: &ObservedState) {
     for known in before {
         let prefixes = known.copied_prefixes();
-        // A misspelled server has no keys, and must not delay those of the app.
+        // If B was a typing error, no pod has used it and no key was copied there. Then copy from A directly to C, so
+        // that B does not delay the app's keys.
         let has_copied = progress(observed, known).is_some_and(|progress| progress.moved > 0);
         let passes_on = |next: &RoleMove| {
             let passed = next.copied_prefixes();
@@ -30,7 +31,8 @@ pub(super) fn link(open: &mut [RoleMove], before: &[RoleMove], observed: &Observ
                 .position(|next| next.role == open[first].role && passes_on(next))
         {
             let target = open[first].to.server();
-            // A return to the start of a chain goes back along it, because each server has the records of its source.
+            // After the edits from A to B to C and back to A, copy from C to B and from B to A. Only B has the records
+            // of the keys that were copied from A, and only C those of the keys from B.
             let is_return = before.iter().any(|earlier| {
                 earlier.role == known.role
                     && earlier.to.server() == known.from.server()

@@ -14,8 +14,8 @@ use crate::{
     observed::ObservedState, redis_edit::placement::Placements, validate::ValidatedCluster,
 };
 
-/// Returns the servers that roles have left in their last edits, unless a move from them is open and none has
-/// left anything there.
+/// Returns the servers that roles have left in their last edits. A server with an open move is listed only if another
+/// move from it was abandoned, or has found queues that stay there.
 pub(super) fn former_servers(
     validated: &ValidatedCluster,
     observed: &ObservedState,
@@ -59,7 +59,8 @@ pub(super) fn former_servers(
         for used in placements.used(name) {
             ends.insert(used.client.server(), MoveEnd::NotWanted);
         }
-        // Keys and jobs of one role end at different times. If either has stayed behind, the other must not hide that.
+        // The moves of a role's keys and of its jobs end at different times. If one was abandoned, the result of the
+        // other must not overwrite `Abandoned`.
         for (from, end) in moving.chain(finished) {
             let known = ends.entry(from).or_insert(end);
             if *known != MoveEnd::Abandoned {

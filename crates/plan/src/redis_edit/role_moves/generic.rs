@@ -1,4 +1,6 @@
-//! What a move needs to know of a generic app: only its manifests can lead it to another server.
+//! Finds out whether a generic app follows an edit.
+//!
+//! A generic app has no preload. It changes to the new server only if its manifests read the role's `ConfigMap`.
 
 use cabloy_model::{
     enums::Framework,
@@ -43,8 +45,8 @@ fn followers(
 
 /// Returns whether the manifests lead a role from one server to the other.
 ///
-/// Queues take all workloads, because nothing says which of them is the worker. Only some may use another role, such as
-/// those with sessions.
+/// For the queues, all workloads must follow, because the operator does not know which of them runs the workers. For
+/// any other role one workload is enough, because only some may use the role, such as those with sessions.
 pub(super) fn is_followed(
     validated: &ValidatedCluster,
     observed: &ObservedState,

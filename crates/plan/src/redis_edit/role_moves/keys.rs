@@ -57,7 +57,8 @@ impl<'a> AppKeys<'a> {
         routes
     }
 
-    /// Writes into a move which keys it copies and empties. It keeps them when no pod names its old server any more.
+    /// Writes into a move which prefixes it copies and empties. They are chosen when the move is new, because they
+    /// cannot be derived again once no pod names the old server.
     pub(super) fn describe(&self, open: &mut RoleMove) {
         let from = open.from.server();
         let is_new = open.prefixes().is_empty();
@@ -77,7 +78,8 @@ impl<'a> AppKeys<'a> {
             open.data = MovedData::keys(&copied);
         }
 
-        // A process may report only after the edit that a client has its keys elsewhere.
+        // A process may report only after the move has started that a client stays on another server. Remove that
+        // client's prefix from the move.
         for (_, row) in self.placements.rows() {
             if let Some(client) = &row.keys
                 && client.role == open.role
@@ -112,7 +114,9 @@ impl<'a> AppKeys<'a> {
         open.other_prefixes = others;
     }
 
-    /// Returns the prefixes of other data within `prefixes`, and those around them that the server `to` has already.
+    /// Returns the prefixes of other data that a move of `prefixes` must take into account: those of other roles that
+    /// lie within `prefixes`, those that overlap with `prefixes` and are on the server `to` already, and the
+    /// overlapping reserved ones.
     fn other_prefixes(&self, role: &str, prefixes: &[String], from: &str, to: &str) -> Vec<String> {
         let is_within = |other: &str| {
             let mut own = prefixes.iter();
@@ -151,7 +155,8 @@ pub(crate) fn incoming_keys(
     test: &EditTest,
 ) -> Vec<IncomingKeys> {
     let to = connection.client.server();
-    // A client that is there already needs no proof.
+    // If ready pods use the new server for this client already, its keys there are the app's own, and need no check for
+    // foreign keys.
     let source = |used: &[UsedServer]| {
         let ready = || used.iter().filter(|used| used.was_ready);
         let is_there = ready().any(|used| used.client.server() == to);
@@ -210,7 +215,8 @@ pub(crate) fn incoming_keys(
     incoming
 }
 
-/// Returns the old connections on which an edit would leave the keys of a role, although its user has not said so.
+/// Returns the old connections that agents must search for keys: the edit would leave a role's keys there, and the user
+/// has not chosen that with the field `move`.
 #[must_use]
 pub fn key_searches(
     wanted: &ValidatedCluster,

@@ -88,7 +88,7 @@ pub(in crate::redis_edit) fn end_notice(
     })
 }
 
-/// Returns the part of an Event about the jobs that did not simply move.
+/// Returns the part of an Event that counts the jobs that stayed, were dropped, or got a new ID.
 fn other_jobs(details: &MoveDetails) -> String {
     let stay = details.completed + details.native_schedules;
     let parts = [

@@ -32,7 +32,7 @@ pub enum Obstacle {
     /// Another resource has pods that would not switch at the same time.
     #[error("app.sharedWith names other resources, whose pods do not switch with these")]
     SharedKeys,
-    /// Masters switch one by one, so each needs a predecessor.
+    /// The election's masters switch one by one, so each new master must replace exactly one old master.
     #[error("the number of masters changes, or a master that stays changes its position")]
     OtherMasters,
     /// Emptying the prefix would remove keys that are in use.
@@ -44,7 +44,7 @@ pub enum Obstacle {
     /// The image has configured the client until now.
     #[error("the resource has not named its server before")]
     NewRole,
-    /// No key is renamed.
+    /// The edit changes the client's `keyPrefix`, and a copy does not rename keys.
     #[error("its keyPrefix changes")]
     OtherPrefix,
     /// The old server is full or read-only, or new pods cannot log in there.
@@ -107,7 +107,8 @@ impl Planner<'_> {
         let joined: Vec<_> = borrowing
             .flat_map(|used| registers(app, &used.boot.clients, active))
             .collect();
-        // Each pass reaches at least one more register, if any is left.
+        // Registers of different pods can share clients, so an obstacle spreads from one to the next. Each pass reaches
+        // at least one more register, so one pass for each register is enough.
         for _ in &joined {
             for register in &joined {
                 let Some(obstacle) = register

@@ -11,7 +11,8 @@ use cabloy_model::switchover::{ActiveServer, Location, NamedClients, Switchover}
 /// Clients with the same active server and the same own server, including their logins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Register {
-    /// It starts like the keys of the first client, to which an access control list may be limited.
+    /// Redis key of the register. It has the prefix of the first client, because an access control list may allow only
+    /// keys with that prefix.
     pub key: String,
     pub names: Vec<String>,
     pub from: Location,

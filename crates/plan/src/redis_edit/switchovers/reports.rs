@@ -66,7 +66,8 @@ impl<'a> SwitchoverReports<'a> {
         open.has_reached_old |= old.clone().any(Option::is_none);
         let old = Contact::of(old, open.has_reached_old);
         open.old_silent_since = old.silent_since(open.old_silent_since, now);
-        // A permit names an incarnation, which an agent has read on the new server.
+        // With a permit, the new server has answered at least once, because the permit is an incarnation that an agent
+        // has read there.
         let new = Contact::of(new, open.stage.permit().is_some());
         open.new_silent_since = new.silent_since(open.new_silent_since, now);
     }
@@ -113,8 +114,11 @@ impl<'a> SwitchoverReports<'a> {
         self.common_outage(|report| report.new_server_outage.as_ref())
     }
 
-    /// An agent that has just started knows only of a short outage, so the longest one counts. But an agent that lacks
-    /// the Secret has never tried the server. Its time counts only if no agent has the Secret.
+    /// Returns the outage of a server if all agents report one.
+    ///
+    /// The cause that says most about the server counts first. For example, an agent that lacks the Secret has never
+    /// tried the server, so its outage counts only if no agent has the Secret. Among equal causes the longest outage
+    /// counts, because an agent that has just started knows only of a short one.
     fn common_outage(
         &self,
         outage_of: impl Fn(&'a SwitchoverProgress) -> Option<&'a Outage>,
@@ -138,7 +142,7 @@ impl<'a> SwitchoverReports<'a> {
         self.0.iter().find_map(|report| report.delay.as_ref())
     }
 
-    /// Returns whether that agent waits because of keys that cannot be copied.
+    /// Returns whether the agent that copies is waiting because of keys that cannot be copied.
     #[must_use]
     pub fn can_skip_keys(&self) -> bool {
         self.0.iter().any(|report| report.can_skip_keys)
@@ -157,8 +161,10 @@ enum Contact {
 }
 
 impl Contact {
-    /// If the server has answered during the switchover, the agent that it has answered last decides. Otherwise the one
-    /// that has tried longest does, because the others have only started later.
+    /// Combines the outages that the agents report.
+    ///
+    /// If the server has answered during the switchover, the shortest outage counts, because it shows the last answer.
+    /// Otherwise the longest one counts, because agents with shorter outages have only started later.
     fn of<'a>(outages: impl Iterator<Item = &'a Option<Outage>>, has_answered: bool) -> Self {
         let mut silences = Vec::new();
         for outage in outages {

@@ -37,14 +37,16 @@ impl Planner<'_> {
             (Stage::Permitted(permit), _) => Stage::Withdrawing(permit.clone()),
             (_, Some(incarnation)) if is_forced => Stage::Forced(incarnation.to_owned()),
             _ if !may_copy => Stage::Borrowing,
-            // The file has had the announcement since before the pods were listed.
+            // The last reconcile wrote the announcement to `leader.json`, before this one listed the pods. So the list
+            // has each pod that started without the announcement.
             (Stage::Announced, Some(incarnation)) => Stage::Permitted(incarnation.to_owned()),
             (Stage::Borrowing | Stage::Announced, _) => Stage::Announced,
         }
     }
 }
 
-/// Returns the pods whose processes do not join the register of a switchover. It waits for their end.
+/// Returns the pods whose processes do not join the register of a switchover. The switchover waits until these pods
+/// have ended.
 #[must_use]
 pub fn pods_in_the_way<'a>(
     app: &str,
