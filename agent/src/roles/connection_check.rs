@@ -41,7 +41,8 @@ use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::{RoleConnections, connect, connect_to_read};
 use crate::redis::server_requirements::{Requirements, check_server};
 
-/// Interval between two tests. Those that have passed are repeated too, because an edit may wait long for another one.
+/// Interval between two tests of a connection. A test that has passed is repeated while its edit is deferred, because
+/// the edit may wait long for another connection.
 const INTERVAL: Duration = Duration::from_secs(3);
 
 /// Reasons for skipped tests that the log has shown, by the ID of the connection.
@@ -163,7 +164,7 @@ fn warn_of_failures(loaded: &LoadedConfig, tests: &Tests) {
 pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem> {
     let mut servers = BTreeSet::new();
     let mut problems = Vec::new();
-    // If a server that the edit leaves fails, the edit only gets no switchover.
+    // Skip the servers that the edit leaves. If such a server fails, the edit still works, only without a switchover.
     let entries = loaded.file.unverified.iter();
     for Unverified { connection, .. } in entries.filter(|entry| !entry.is_left) {
         let test = tests.get(&connection.id());
@@ -267,7 +268,7 @@ fn requirements(loaded: &LoadedConfig, entry: &Unverified) -> Requirements {
     let is_in_use = loaded
         .clients
         .get(role)
-        // Until the resource lists a role, it uses this one.
+        // A role that the resource does not list yet uses the connection `default`.
         .or(loaded.clients.get(DEFAULT_CONNECTION))
         .into_iter()
         .flatten()
@@ -283,7 +284,8 @@ fn requirements(loaded: &LoadedConfig, entry: &Unverified) -> Requirements {
         .open
         .iter()
         .any(|open| open.to.server == client.server() && open.roles().contains(role));
-    // A new password must work also for a server that has always evicted. `RedisEvicts` warns of that server.
+    // If the role uses this server already, accept an eviction policy. Otherwise a mere change of the password would
+    // fail its test. `RedisEvicts` warns of the policy.
     if is_in_use && !is_move_target && !is_switchover_target {
         needs.keeps_keys = false;
     }
@@ -359,7 +361,8 @@ async fn verify_keys(
                     "; to use them without a copy, write move: None for the role"
                 ]));
             }
-            // A dead old server is no reason to stay on it.
+            // A role without a prefix may return to a database that it has shared with another role. Skip this check if
+            // the old server is dead, because the app must be able to leave that server.
             if keys.prefix.is_empty()
                 && let Some(master) = old_server(keys, loaded)
                 && let Ok(from) = OpenServer::connect_to_read(master).await
@@ -405,14 +408,16 @@ async fn is_exempt(
     };
     let from = match connect_to_read(&master).await {
         Ok(connection) => OpenServer { master, connection },
-        // If it only restarts, the mover finds the keys again.
+        // A dead old server must not block the edit. If the server is only restarting, the agent that moves the data
+        // finds the foreign keys again later.
         Err(error) => return Ok(Error::NoConnection(master.address(), error).is_silence()),
     };
     if arrival.is_related(&from, to).await? {
         return Ok(true);
     }
 
-    // The marker goes to the old server, which is known to be ours. If that refuses it, it is another database.
+    // Both addresses may lead to one database, whose keys are then ours. To find out, write a marker to the old server,
+    // which is known to be ours, and read it on the new one. If the write fails, assume two databases.
     let marker = format!("{}{AGENT_INFIX}test:{}", keys.prefix, uuid::Uuid::new_v4());
     let written = write_marker(to, &from, &marker).await;
     let removed = from.query::<()>(&command("UNLINK", marker)).await;

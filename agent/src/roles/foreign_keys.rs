@@ -1,10 +1,12 @@
 //! Finds keys on a new server that are not provably this installation's, so that no copy overwrites them.
 //!
-//! All environments of an app have the same prefixes, and one without a resource has no entry among the [`Owners`]. So
-//! keys count as ours only beside one of our markers. A replica, a backup and a former server of the app have one.
+//! All environments of an app have the same prefixes, and an environment without a resource has no entry among the
+//! [`Owners`]. So keys count as ours only if the server also has one of our markers. A replica, a backup and a former
+//! server of the app have such a marker.
 //!
-//! New pods write keys and markers to the new server too, and later nothing tells those from earlier ones. So the first
-//! agent that examines a prefix stores its [`PriorKeys`] there, and all later checks use that.
+//! New pods write keys and markers to the new server too, and nothing distinguishes those from keys that were there
+//! before. So the first agent that examines a prefix stores its finding on that server, as [`PriorKeys`]. All later
+//! checks use the stored finding.
 
 use std::time::Duration;
 
@@ -26,7 +28,8 @@ use crate::bullmq::scan::{Scan, escape};
 use crate::config::files::LoadedConfig;
 use crate::log::OrLog as _;
 
-/// Lifetime of the finding of a test. The edit may be reverted, and another environment may come to the server.
+/// Time to live of the [`PriorKeys`] that the test of an edit stores. It is short, because the user may revert the
+/// edit, and another environment may then start to use the server.
 const PREVIEW_RETENTION: Duration = Duration::from_mins(30);
 
 /// What a prefix had before the app arrived.
@@ -46,7 +49,8 @@ pub(super) struct Arrival<'a> {
     prefixes: Vec<String>,
     /// Prefixes of the app's other data. Their keys do not count.
     other_prefixes: &'a [String],
-    /// All prefixes that come to this database. Only some prefixes get a marker, so one of them stands for all.
+    /// All prefixes that the edit brings to this database. Only some prefixes get a marker, so a marker under any of
+    /// them proves that the keys of all are ours.
     marked: Vec<String>,
 }
 
@@ -113,7 +117,8 @@ impl<'a> Arrival<'a> {
         arrivals
     }
 
-    /// Stores the [`PriorKeys`] of each prefix that lacks them. Returns a key for which the new server has no proof.
+    /// Stores the [`PriorKeys`] of each prefix that lacks them. Returns an example of a foreign key, if any prefix has
+    /// one.
     pub(super) async fn record(&self, to: &OpenServer) -> Result<Option<String>, Error> {
         let mut foreign = None;
         for prefix in &self.prefixes {
@@ -135,7 +140,8 @@ impl<'a> Arrival<'a> {
         Ok(foreign)
     }
 
-    /// Does the same for an edit that no pod has yet. It writes nothing among foreign keys.
+    /// Works like [`Self::record`], for the test of an edit that no pod has yet. It writes nothing to a server that has
+    /// foreign keys.
     pub(super) async fn preview(&self, to: &OpenServer) -> Result<Option<String>, Error> {
         let mut new = Vec::new();
         for prefix in &self.prefixes {
@@ -177,7 +183,8 @@ impl<'a> Arrival<'a> {
         )))
     }
 
-    /// Returns whether the new server has a partner, or is shown by the old one to have our data.
+    /// Returns whether the keys on the new server are related to ours: an installation in `app.sharedWith` uses them,
+    /// or both servers have the same [`PriorKeys`] or lineage ID, as a replica or a backup does.
     pub(super) async fn is_related(
         &self,
         from: &OpenServer,
@@ -187,14 +194,16 @@ impl<'a> Arrival<'a> {
             if read_owners(to, prefix, self.file).await?.has_partner() {
                 return Ok(true);
             }
-            // The app may have come to the old server in spite of its keys, because the one before was dead.
+            // The old server can have a `Foreign` finding too: the app may have moved there in spite of foreign keys,
+            // because its previous server was dead. If the new server has the same finding, it is a replica or a backup
+            // of the old one.
             let prior_keys = self.stored(to, prefix).await?;
             if matches!(prior_keys, Some(PriorKeys::Foreign { .. }))
                 && prior_keys == self.stored(from, prefix).await?
             {
                 return Ok(true);
             }
-            // The lineage outlasts our entry among the owners.
+            // Our entry among the owners expires. The lineage marker does not, so it also identifies an old backup.
             let Some(found) = LineageMarker::read(to, prefix).await? else {
                 continue;
             };
@@ -218,8 +227,8 @@ impl<'a> Arrival<'a> {
         Ok(())
     }
 
-    /// Lets the app return to the server that it leaves, also if no leader has marked that server. Foreign keys stay
-    /// foreign.
+    /// Records the keys on the old server as ours, so that a revert does not take them for foreign keys, even if no
+    /// leader has written a marker there. An earlier finding, such as `Foreign`, stays.
     pub(super) async fn allow_return(&self, from: &OpenServer) {
         for prefix in &self.prefixes {
             let stored = self.store_first(from, prefix, &PriorKeys::Own).await;
@@ -227,8 +236,8 @@ impl<'a> Arrival<'a> {
         }
     }
 
-    /// Returns `None` if the file has no identity, or if the user may not search the keys. No mover can
-    /// overwrite a key without that permission.
+    /// Searches the new server for keys under `prefix`. Returns `None` if the agent's file names no installation, or if
+    /// the Redis user may not scan. Without that permission, no move can overwrite a key either.
     async fn examine(&self, to: &OpenServer, prefix: &str) -> Result<Option<PriorKeys>, Error> {
         if self.file.installation.is_none() {
             return Ok(None);
@@ -263,7 +272,8 @@ impl<'a> Arrival<'a> {
             if !owners.has_contained_self() && !owners.has_partner() {
                 continue;
             }
-            // Beside other prior keys, the entry has come with the new pods.
+            // If the stored finding is `Empty` or `Foreign`, the new pods have added this owner entry since. It then
+            // proves nothing about the keys that were there before.
             if matches!(self.stored(to, prefix).await?, None | Some(PriorKeys::Own)) {
                 return Ok(true);
             }
@@ -281,7 +291,7 @@ impl<'a> Arrival<'a> {
         }))
     }
 
-    /// Returns the finding that counts, which is that of another agent if it was earlier.
+    /// Stores the finding unless another agent has stored one first. Returns the finding that the server has now.
     async fn store_first(
         &self,
         to: &OpenServer,
@@ -306,7 +316,8 @@ impl<'a> Arrival<'a> {
     fn write(&self, prefix: &str, prior_keys: &PriorKeys) -> Option<redis::Cmd> {
         let mut write = command("SET", self.key(prefix)?);
         write.arg(json!(prior_keys).to_string());
-        // A move may wait for its confirmation for any time.
+        // A `Foreign` finding never expires, because the move may wait for the user's confirmation for any length of
+        // time.
         if !matches!(prior_keys, PriorKeys::Foreign { .. }) {
             write.arg("PX").arg(millis(RETENTION));
         }
@@ -337,7 +348,8 @@ pub(super) fn describe(key: &str) -> Message {
     ]
 }
 
-/// Leaves out locks. Vona has those of all environments in database 0, and none of them lasts.
+/// Returns the prefixes that a switchover copies or empties, except those of locks. Vona keeps the locks of all
+/// environments in database 0, and locks expire soon, so they are no sign of another environment's data.
 fn prefixes_of(open: &Switchover, file: &AgentFile) -> Vec<String> {
     open.clients
         .iter()

@@ -177,15 +177,16 @@ impl Mover {
         }
     }
 
-    /// Works until there is an error, or until another agent shall continue.
+    /// Works on the move until an error occurs, or until this agent must leave the move to another one.
     async fn work(&mut self) -> Result<Infallible, Error> {
         if self.pod.breakers.problem(OptionalTask::Moves).is_some() {
             self.log_wait(WaitReason::Paused);
         }
-        // Meanwhile another agent can take the lease.
+        // This agent holds no lease while it is paused, so another agent can continue the move.
         self.pod.breakers.until_resumed(OptionalTask::Moves).await;
         let to = self.connect(&self.spec.to).await?;
-        // This does not wait for the lease, because the app in this pod is about to write there.
+        // Record which keys the new server has before waiting for the lease, because the app in this pod is about to
+        // write its own keys there.
         let loaded = self.loaded()?;
         let mut foreign_key = None;
         if !self.progress.done {
@@ -198,7 +199,8 @@ impl Mover {
         if !self.progress.done {
             let role = self.spec.role.clone();
             let id = self.spec.id;
-            // These steps come first, because the old server may refuse the agent.
+            // Prepare the new server before connecting to the old one, so that these steps also happen if the old
+            // server refuses the agent.
             if !self.spec.unused {
                 self.note_return(&to).await?;
                 if foreign_key.is_none() {
@@ -220,7 +222,8 @@ impl Mover {
             let moved = breakers
                 .run(OptionalTask::Moves, self.transfer(&from, &to))
                 .await;
-            // A refusal of the old server ends an optional move, so it must keep its kind.
+            // An optional move ends if the old server keeps refusing it. `old_server_timeout` recognizes that by the
+            // kind of the error, so do not turn that server's refusal into advice about permissions.
             let repairable: &[_] = if self.spec.is_optional {
                 &[&to]
             } else {
@@ -246,7 +249,7 @@ impl Mover {
         }
     }
 
-    /// Fails if a failover has happened, because the last round may then have audited or filled a former master.
+    /// Fails if a failover has happened, because the last round may then have read from or written to a former master.
     async fn confirm_end(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         from.confirm_master().await?;
         if to.master.has_sentinels() {
@@ -340,8 +343,10 @@ impl Mover {
         })
     }
 
-    /// After the last round, names the queues that stay, and removes the marker key from the new server. If both servers
-    /// are one, nothing stays, and callers leave the key, because another agent may be about to read it.
+    /// If the move is done, finds the queues that stay behind, and removes the marker key from the new server.
+    ///
+    /// Callers skip this if both addresses lead to one server. Nothing stays behind then, and another agent may be
+    /// about to read the marker.
     async fn end_round(
         &mut self,
         from: &OpenServer,
@@ -356,8 +361,8 @@ impl Mover {
         Ok(round)
     }
 
-    /// Replaces a refusal by the missing permissions, unless it names one already, such as `+lpush`. In a script, Redis
-    /// 7.0 does not name them.
+    /// If one of `servers` has refused a command without naming it, as Redis 7.0 does in a script, returns an error
+    /// that lists the missing permissions, such as `+lpush`. Otherwise returns `result`.
     async fn name_missing_permissions(
         &self,
         result: Result<(), Error>,
@@ -394,7 +399,8 @@ impl Mover {
         self.is_old_server_read_only = false;
         let from = &self.spec.from;
         match self.connect(from).await {
-            // No pod is left that could have it.
+            // After the rollout, only new pods are left. If this pod lacks the Secret of the old server, no other pod
+            // has it either.
             Err(Error::Unable(WaitReason::MissingSecret(problem))) if !self.spec.rolling => {
                 let from = from.server();
                 Err(Error::CheckFailed(format!(
@@ -509,7 +515,8 @@ impl Mover {
         format!("{}{AGENT_INFIX}move:{id}:{name}", self.key_start())
     }
 
-    /// Returns the start of the app's keys. Those of the move have it too, because an access control list may demand it.
+    /// Returns the prefix of the app's keys. The move's own keys start with it too, because an access control list may
+    /// allow no other keys.
     fn key_start(&self) -> String {
         match &self.spec.data {
             MovedData::Jobs { prefix } => format!("{prefix}:"),

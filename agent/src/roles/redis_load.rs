@@ -62,7 +62,7 @@ impl Duty for LoadWatch {
     const TASK: OptionalTask = OptionalTask::RedisLoad;
     const INTERVAL: Duration = Duration::from_secs(15);
     type Output = Vec<ServerLoad>;
-    /// With connections of its own, a sample delays neither a renewal nor a run.
+    /// The duty has connections of its own, so that a sample delays neither the renewal of a lease nor a run.
     type TermState = RoleConnections;
 
     async fn round(

@@ -122,7 +122,8 @@ impl OwnerWatch {
             .await
             .map_err(|error| classify(&error))
             .or_log("read the clock of a keyspace")??;
-        // Without a finding, the first entry would make foreign keys look like ours.
+        // Record which keys a new server has before adding our owner entry. Otherwise the entry would make foreign keys
+        // look like ours.
         for arrival in Arrival::all_at(&server.address(), loaded) {
             let to = OpenServer {
                 master: server.clone(),

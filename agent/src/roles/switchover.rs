@@ -90,7 +90,8 @@ async fn take_part(pod: Arc<Pod>, spec: watch::Receiver<Switchover>, board: Swit
     );
 }
 
-/// Examines the new server before the permit. If the operator gives the switchover up, the app writes there at once.
+/// Records which keys the new server has, without waiting for the permit. If the operator gives the switchover up, the
+/// app writes there at once, and its keys can no longer be distinguished from foreign ones.
 async fn record_arrival(pod: &Pod, specs: watch::Receiver<Switchover>) {
     let connections = RoleConnections::default();
     loop {

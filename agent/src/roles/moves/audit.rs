@@ -61,7 +61,7 @@ const PARTS: [(&str, &str); 6] = [
 /// What a key on the old server is.
 #[derive(Debug)]
 enum KeyClass {
-    /// It is gone, has moved, or is no work of its own.
+    /// The key is gone, has moved, or only has bookkeeping data, such as a counter or the logs of a job.
     Ignorable,
     Completed,
     NativeSchedules(u64),
@@ -149,7 +149,7 @@ impl Mover {
                 return Ok(());
             }
             MovedData::Jobs { .. } => self.spec.prefixes(),
-            // It stands in for the role of the queues.
+            // If the app has no role for its queues, they are in the database of role `default`.
             MovedData::Keys { .. } if self.spec.role == DEFAULT_CONNECTION => {
                 self.skipped_prefixes()
             }
@@ -256,7 +256,8 @@ async fn classify_queue_key(
             return Ok(class);
         }
     }
-    // The relay of `BullMQ` has no queue, and the note of an earlier move may outlast its queue.
+    // Two kinds of keys hold no job and need no queue: those of `BullMQ`'s relay, and the settings that an earlier move
+    // has recorded for a queue that was deleted since.
     let has_no_queue = rest.starts_with(":relay:") || rest.ends_with(PASSED_ON);
     if has_no_queue || is_left_by_worker(server, key, &key_type).await? {
         return Ok(KeyClass::Ignorable);

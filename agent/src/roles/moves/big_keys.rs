@@ -12,15 +12,16 @@ use crate::roles::transfer::reserve::Reserve;
 use crate::roles::transfer::server::{Error, OpenServer, command};
 use crate::roles::transfer::{RETENTION, millis};
 
-/// Does `needs_value` for the second key. The arguments are the time to keep the records, the original's time to live,
-/// its digest, and that of the copy if there is one.
+/// Calls `needs_value` of `records.lua` for `KEYS[2]`, which says whether the key must be copied. The arguments are the
+/// time to keep the records, the original's time to live, the original's digest, and the copy's digest if there is a
+/// copy.
 const NEEDS_VALUE: &str = "local key = KEYS[2]
 local is_needed = needs_value(key, tonumber(ARGV[2]), ARGV[3], ARGV[4], read_record(key))
 redis.call('PEXPIRE', records, ARGV[1])
 return is_needed and 1 or 0";
 
-/// Replaces the second key by the third, and records it. The arguments begin as those of [`NEEDS_VALUE`], and the last
-/// one is the number that a first copy adds to the moved keys.
+/// Replaces `KEYS[2]` by the finished copy in `KEYS[3]`, and writes its record. The first three arguments are the same
+/// as for [`NEEDS_VALUE`]. The fourth is added to the count of moved keys if the key had no record yet.
 const REPLACE: &str = "local key, new, state, ttl = KEYS[2], KEYS[3], KEYS[4], tonumber(ARGV[2])
 local count = read_record(key) and 0 or ARGV[4]
 write_record(key, ARGV[3], ttl)
@@ -87,7 +88,8 @@ impl Mover {
                 .as_deref()
                 .is_some_and(|copy| copy != original && Some(copy) != recorded);
         if has_changed_on_both && from.query::<String>(&command("TYPE", key)).await? == "stream" {
-            // A newer value replaces an older one, but newer entries do not replace those on the old server.
+            // For other types, the newer value replaces the older one. But each server has entries of this stream that
+            // the other may lack, so keeping either version could lose entries.
             let reason = "this stream has changed on both servers".to_owned();
             return Err(Error::Uncopyable(reason));
         }
@@ -152,7 +154,7 @@ impl Mover {
         (to, copy): (&OpenServer, &[u8]),
         job_key: &[u8],
     ) -> Result<(), Error> {
-        // The size comes first, because the other job may be too large for the agent.
+        // Compare the sizes first, because the job on the new server may be too large for the agent to read.
         let size = data_size(to, job_key).await?;
         let is_same = size.is_some()
             && size == data_size(from, key).await?

@@ -1,7 +1,9 @@
 //! Digests of keys, by which a move sees whether the app has changed an original or its copy.
 //!
-//! A key with few elements has the digest of `value.lua`, and any other a sum. The form must not depend on the key's
-//! memory, which differs between servers. So the agent also computes the first form, if a script would take too long.
+//! A digest has one of two forms. A key with few elements has the digest that `value.lua` computes, and any other key
+//! has the sum of the digests of its entries. The form must not depend on the key's memory usage, which differs between
+//! servers. So if few but large elements would block a script for too long, the agent computes the digest of
+//! `value.lua` itself.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +15,8 @@ use super::Mover;
 use crate::roles::transfer::big_keys::{Kind, Reader};
 use crate::roles::transfer::server::{Error, OpenServer, script};
 
-/// Returns the digest if a script has time for it, and the number of elements if they are few.
+/// Returns the digest if the key is small enough for a script. Otherwise returns the number of its elements if that is
+/// at most `MAX_ELEMENTS`.
 const TRY_DIGEST: &str = "local value = read(KEYS[1])
 if value and value[2] then return {digest(value), false} end
 local count = value and value[1] ~= 'string' and SIZE[value[1]]
@@ -149,7 +152,7 @@ fn pack_number(packed: &mut ByteBuf, number: f64) {
     }
 }
 
-/// Servers differ in the digits of scores.
+/// Parses a score. Digests use the number, because Redis versions print the same score with different digits.
 fn score_of(text: &[u8]) -> f64 {
     String::from_utf8_lossy(text).parse().unwrap_or(f64::NAN)
 }

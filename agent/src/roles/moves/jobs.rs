@@ -35,7 +35,8 @@ pub(super) struct Route {
     queues: Queues,
     /// Value of the marker key on the new server. `None` until the servers have passed their checks.
     marker: Option<String>,
-    /// Whether the checks count also for jobs that have come since.
+    /// Whether the ownership check allows jobs to move. If it passed only because there was no job, it must run again
+    /// when jobs appear.
     may_take_jobs: bool,
 }
 
@@ -154,7 +155,7 @@ impl Mover {
         let mut uncopyable = None;
         for key in audit.unknown.names.iter().filter(|key| !is_agents(key)) {
             self.renew_lease().await?;
-            // Such a key may hold work, so the one on the new server does not stand for a different one.
+            // Such a key may hold work. If the new server has the same key with another value, leave both as they are.
             if to.query(&command("EXISTS", key)).await? {
                 let here = self.digest_if_readable(to, key).await?;
                 if here.is_none() || here != self.digest_if_readable(from, key).await? {
@@ -167,7 +168,8 @@ impl Mover {
                 BigCopy::Impossible(text) => _ = uncopyable.get_or_insert(text),
             }
         }
-        // Such a key may hold work, which would run again if the app returned to the old server.
+        // Delete the originals once replicas have the copies. Such a key may hold work, which would run again if the
+        // app returned to the old server.
         let warning = Capacity::read(to).await?.await_replicas(to).await?;
         self.warn(warning);
         for key in &copied {
@@ -186,7 +188,8 @@ impl Mover {
     /// any.
     async fn drain_all_states(&mut self, route: &Route, queues: &[Queue]) -> Result<bool, Error> {
         self.pace = (Instant::now(), self.progress.left);
-        // In an earlier move, the servers may have been the other way round.
+        // First deliver the jobs that are in transit on either server. The new server can have some too, from an
+        // earlier move in the opposite direction.
         let mut found = self.drain(route, &route.to, None).await?;
         found |= self.drain(route, &route.from, None).await?;
         for (index, (state, _)) in STATES.iter().enumerate() {
@@ -200,7 +203,9 @@ impl Mover {
                     moved_any |= self.drain(route, &route.from, Some((state, group))).await?;
                 }
                 found |= moved_any;
-                // Each pass frees another level of the flows. Their leaves then keep their places among other jobs.
+                // A child job of a flow can move only after its parent, so each pass moves one more level of parents.
+                // Move all parents before the other states, so that their children keep their places among the other
+                // jobs.
                 if !moved_any || *state != "waiting-children" {
                     break;
                 }
@@ -221,7 +226,8 @@ impl Mover {
         let [moving, more] = route.hashes();
         let keys = [moving, more, self.key("mark")];
         let mut take = script(include_str!("take.lua"), &keys);
-        // Another agent may have to find out where these jobs were to go.
+        // Store the target's address with the jobs in transit. If this agent dies, the next one must deliver them to
+        // the same server, even after another edit.
         take.arg(&route.queues.root).arg(route.to.address());
         take.arg(self.spec.id)
             .arg(route.marker.as_deref().unwrap_or_default());
@@ -254,7 +260,8 @@ impl Mover {
                 let target = self
                     .server_at(&String::from_utf8_lossy(address), route)
                     .await?;
-                // Both servers can work at the same time. But no job shall wait in transit behind a big one.
+                // Take the next batch from the source while the target adds this one. Do not take ahead if this batch
+                // has big jobs, because the next batch would wait long in transit.
                 let may_take_ahead =
                     state.is_some() && !is_last && pieces.is_empty() && big_jobs.is_empty();
                 let ahead = OptionFuture::from(may_take_ahead.then(|| take(position, jobs.len())));

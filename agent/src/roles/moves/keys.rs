@@ -17,7 +17,8 @@ use crate::roles::transfer::reserve::{Reserve, nearly_full};
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{RETENTION, millis};
 
-/// Writes a marker key to the old server. A full server lets a script continue after a write that needs no memory.
+/// Writes a marker key to the old server. `DEL` comes first so that this works on a full server: once a script has made
+/// a write that needs no memory, Redis also allows its other writes.
 const WRITE_ORIGINALS_MARKER: &str =
     "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
 
@@ -31,11 +32,13 @@ struct LeftOut {
 }
 
 impl Mover {
-    /// Removes the caches of the database from the new server. They may be from the last time that the app used it.
-    /// The end of the rollout starts the mover again, so it also removes what has missed the changes of old pods.
+    /// Empties the caches of the database on the new server, which may be left from the last time that the app used it.
+    ///
+    /// The mover restarts at the end of the rollout, and empties them again. That removes the entries which have become
+    /// outdated, because old pods have invalidated only the caches on the old server.
     pub(super) async fn empty_caches(&mut self, to: &OpenServer) -> Result<(), Error> {
         if !self.caches.is_empty() && to.query(&command("EXISTS", self.key("copied"))).await? {
-            // With `move: Copy`, the copies follow those changes.
+            // Do not empty a cache that is copied (`move: Copy`). The copy applies the old pods' changes to it.
             let copied = self.spec.copied_prefixes();
             self.caches.retain(|cache| !copied.contains(cache));
         }
@@ -69,7 +72,8 @@ impl Mover {
         self.write_originals_marker(from, to).await?;
         self.resume_unfinished_copy(from, to).await?;
         if self.record_outdated_keys(from, to).await? {
-            // A user who has signed out must not wait for the copy.
+            // Delete outdated keys before the long copy. Otherwise the session of a user who has signed out would be
+            // valid again until the copy ends.
             self.delete_copies(from, to).await?;
         }
         let reserve = self.reserve(to).await?;
@@ -86,7 +90,8 @@ impl Mover {
             return Ok(Round::Idle);
         }
         self.require_followed_copy(from, to).await?;
-        // The audit would accept an outdated key. A person who abandons the move must know each reason.
+        // The audit would accept an outdated key, so fail here. Report all reasons together, because the user must know
+        // each of them before abandoning the move.
         let reasons = [self.why_outdated(to).await?, left_out.uncopyable];
         let reasons: Vec<_> = reasons.into_iter().flatten().collect();
         if !reasons.is_empty() {
@@ -104,7 +109,8 @@ impl Mover {
         let round = self.conclude(&audit, from)?;
         if round == Round::Done {
             match self.leave(from, to).await {
-                // Without the marker, a return keeps the outdated keys.
+                // The copy is complete, so only warn. Without the marker, a later return to the old server keeps its
+                // outdated keys.
                 Err(error @ (Error::Refused(..) | Error::CommandDenied(..))) => {
                     tracing::warn!(%error, "cannot mark the old server as left");
                 }
@@ -155,7 +161,8 @@ impl Mover {
             from.query::<()>(write.arg(millis(RETENTION))).await
         };
         match written.await {
-            // Nobody deletes keys on a server that takes no writes.
+            // The marker only serves to recognize deleted keys. The app cannot delete keys on a server that refuses
+            // writes, so an optional move continues without the marker.
             Err(error @ (Error::Refused(..) | Error::CommandDenied(..)))
                 if self.spec.is_optional =>
             {
@@ -166,8 +173,8 @@ impl Mover {
         }
     }
 
-    /// Returns the memory that the copy leaves free on the new server. The first pass decides, because each later one
-    /// would take most of what the one before has left.
+    /// Returns the memory that the copy leaves free on the new server. The first pass stores the value for all later
+    /// passes. If each pass reserved a share of the memory that is still free, the reserve would shrink with each pass.
     async fn reserve(&self, to: &OpenServer) -> Result<Reserve, Error> {
         let Reserve(Some(bytes)) = Reserve::of(to).await? else {
             return Ok(Reserve(None));
@@ -227,7 +234,8 @@ impl Mover {
 
     /// Deletes copies whose originals the app has deleted, such as the session of a user who logged out.
     async fn delete_copies(&mut self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
-        // A replica takes no marker. But it loses the lineage with its data too.
+        // The marker shows that the old server has not lost its data. The agent cannot write its own marker to a
+        // replica, so there it uses the lineage marker, which would be lost with the data too.
         let marker = match self.spec.copied_prefixes().first() {
             Some(prefix) if self.is_old_server_read_only => LineageMarker::key(prefix),
             Some(_) | None => self.key("originals"),
@@ -245,7 +253,8 @@ impl Mover {
             let mut delete = script_with_records(include_str!("delete.lua"), &[&records]);
             let big: Vec<(Vec<u8>, String)> = to.query(delete.arg(gone)).await?;
             for (key, recorded) in big {
-                // The copy was readable when it was made, so the app has changed one that is not.
+                // Delete the copy only if the app has not changed it. The copy was readable when it was made, so a copy
+                // that is unreadable now has changed.
                 if self.digest_if_readable(to, &key).await? == Some(recorded) {
                     to.query::<()>(&command("UNLINK", &key)).await?;
                 }

@@ -27,7 +27,8 @@ const REVOKE: &str = "local count = redis.call('UNLINK', KEYS[1])
 redis.call('SET', KEYS[1], 'revoked', 'PX', ARGV[1])
 return count";
 
-/// Ends a move. A stored `done` without `verified` comes from no final search, so it does not count for jobs.
+/// Ends a move. For jobs, `done` counts only together with `verified`, which shows that an audit of the old server has
+/// preceded it.
 const FINISH: &str =
     "redis.call('HSET', KEYS[1], 'done', 1, 'verified', 1, 'left', 0, 'report', ARGV[1])
 redis.call('UNLINK', KEYS[2], KEYS[3])";
@@ -85,7 +86,8 @@ impl Mover {
         steps: BoxStream<'_, Result<T, Error>>,
     ) -> Result<Vec<T>, Error> {
         self.renew_lease().await?;
-        // The steps must run during a renewal, which waits behind them for a place in the connection's queue.
+        // Keep polling the steps during a renewal. The renewal waits behind their commands in the connection's queue,
+        // so it could not finish if they were suspended.
         let renewals = async {
             loop {
                 sleep(POLL_INTERVAL).await;
@@ -141,7 +143,8 @@ impl Mover {
             (MovedData::Jobs { .. }, false) => "jobs",
             (MovedData::Keys { .. } | MovedData::Messages { .. }, _) => "other",
         };
-        // An agent that has just taken the lease first reads the report of the one before.
+        // Send no report with the call that takes the lease. This agent must first read the report of the previous
+        // holder, instead of overwriting it.
         let report = self.lease.as_ref().map(|_| self.report_text());
         let mut call = script(
             include_str!("lease.lua"),

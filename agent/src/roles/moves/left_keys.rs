@@ -79,7 +79,8 @@ impl Mover {
                 let (count, big): (usize, Vec<Vec<u8>>) = server.query(&call).await?;
                 keys.drain(..count.clamp(1, keys.len()));
                 for key in big {
-                    // No move has copied an unreadable key, so it is not provably outdated.
+                    // Do not list a key that the agent cannot read. No move has copied such a key, so a return must not
+                    // delete it as outdated.
                     if let Some(digest) = self.digest_if_readable(server, &key).await? {
                         let mut call = script_with_records(LIST, &[list.as_bytes(), &key]);
                         server.query::<redis::Value>(call.arg(digest)).await?;
@@ -101,7 +102,8 @@ async fn start(server: &OpenServer, list: &str) -> Result<Option<Reserve>, Error
     if reserve.is_reached(server).await? {
         return Ok(None);
     }
-    // Redis keeps no empty hash, and a list without keys must differ from none. Readers skip the keys of agents.
+    // Redis deletes an empty hash, but an empty list must differ from a missing list. So add the list's own name as a
+    // placeholder, which readers skip like all keys of agents.
     let first = (list.as_bytes().to_vec(), "none 1".to_owned());
     records::add(server, list, vec![first]).await?;
     Ok(Some(reserve))

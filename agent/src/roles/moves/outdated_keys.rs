@@ -1,15 +1,16 @@
 //! Replaces or deletes the keys that the app has left on a server, when it returns there without a switchover.
 //!
 //! New pods use that server during the copy, so a key is outdated only while it has the value that the app left. The
-//! list of [`super::left_keys`] says which value that was. If the [`LineageMarker`]s agree, the move takes the listed
-//! keys for its own copies. They then follow their originals, like all copies.
+//! list of [`super::left_keys`] says which value that was. If the [`LineageMarker`]s agree, the move treats the listed
+//! keys as copies that it has made itself. It then updates or deletes them with their originals, like all copies.
 //!
-//! A generic app may ignore an edit, and keep working on the old server. So its keys are listed when it leaves. The
-//! preload leads a framework away, often by a switchover, so those keys are listed when it returns.
+//! A generic app may ignore an edit, and keep working on the old server. So its keys are listed when it leaves. A
+//! framework always follows an edit, often by a switchover, so its keys are listed when it returns.
 //!
-//! Roles without a prefix can share a database. Its copy has the keys of all of them, so both servers keep outdated keys
-//! of the other one. The list also serves when those roles meet again. But a key may then be gone because a person has
-//! tidied up, so its deletion counts only if it would expire anyway. For any other deleted key, the edit fails its test.
+//! Roles without a prefix can share a database. If one of them moves, the copy takes the keys of all, so each server
+//! then has outdated keys of the role on the other server. The list also serves when an edit puts those roles into one
+//! database again. But the user may have deleted such leftovers by hand. So a key that is missing on one server is
+//! deleted on the other only if it has a time to live. If a key without one is missing, the edit fails its test.
 //!
 //! If nothing shows whether a key is outdated, the key stays, and only a person can end the move.
 
@@ -25,8 +26,10 @@ use crate::roles::transfer::queue_keys::has_other_keys;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners, script};
 use crate::roles::transfer::{RETENTION, millis};
 
-/// Records listed keys as copies, unless they have a record. In a database of its own, a key that is gone here would count
-/// as deleted by the app, and never be copied. So the second argument says whether the database is shared.
+/// Records listed keys as copies, unless they have a record.
+///
+/// If the role has a database of its own, a listed key that no longer exists gets no record. With a record, it would
+/// count as deleted by the app, and never be copied. `ARGV[2]` is 1 if the database is shared.
 const RECORD_AS_COPIES: &str = "for i = 3, #ARGV, 2 do
   if ARGV[2] == '1' or redis.call('EXISTS', ARGV[i]) == 1 then
     redis.call('HSETNX', KEYS[1], ARGV[i], ARGV[i + 1])
@@ -67,8 +70,11 @@ impl<'a> KnownList<'a> {
 }
 
 impl Mover {
-    /// Ends the time in which the new server counts as left. It must not wait for the old server, because each key that
-    /// a new pod writes before the list is made counts as outdated.
+    /// If the app has left the new server earlier, lists the keys that it left there, and marks the server as returned
+    /// to.
+    ///
+    /// This must not wait for the old server, because each key that a new pod writes before the list is made counts as
+    /// outdated.
     pub(super) async fn note_return(&mut self, to: &OpenServer) -> Result<(), Error> {
         let loaded = self.loaded()?;
         for prefix in self.spec.copied_prefixes() {
@@ -98,7 +104,8 @@ impl Mover {
         } else if to.query(&command("EXISTS", list_key(prefix))).await? {
             Ok(Listing::Whole)
         } else if self.spec.is_followed && !self.spec.copies_database() {
-            // The list has expired, or had no room. But the manifests have led the app away, as a preload does.
+            // The list has expired, or the server had no room for it. But the app's manifests follow the edits, so the
+            // app has not used this server since it left. List the keys now, as for a framework.
             self.list_keys(to, prefix).await
         } else {
             Ok(Listing::Missing)
@@ -134,8 +141,11 @@ impl Mover {
         Ok(reason.map(|reason| format!("the copy cannot be exact, because {reason}")))
     }
 
-    /// Ends the time in which the old server counts as left. The app may have come back to it with `move: None`, and a
-    /// revert must not take its keys for outdated. Or another role has left it, and kept a copy of this role's keys.
+    /// Marks the old server as returned to, if its marker still says that the app has left it. Otherwise a revert would
+    /// take its present keys for outdated ones.
+    ///
+    /// The marker can say so in two cases. The app has come back to that server with `move: None`. Or another role has
+    /// left the same database, and has taken a copy of this role's keys along.
     pub(super) async fn note_use(&self, from: &OpenServer, to: &OpenServer) -> Result<(), Error> {
         for prefix in self.spec.copied_prefixes() {
             if self.spec.copies_database()
@@ -151,7 +161,9 @@ impl Mover {
         Ok(())
     }
 
-    /// Takes the listed keys for copies, if the old server has had all their data since. Returns whether there are any.
+    /// Records the keys that the app has left on a server as copies, so that the move updates or deletes them. It does
+    /// so only if the lineage markers show that the other server has had all data since. Returns whether it has used a
+    /// list.
     pub(super) async fn record_outdated_keys(
         &mut self,
         from: &OpenServer,
@@ -213,7 +225,8 @@ impl Mover {
                 if let Some(key) = deleted.first() {
                     self.note_outdated_keys(to, &describe_deleted(key)).await?;
                 }
-                // An original that seems to have expired can replace its copy, but neither key is deleted.
+                // Change the record to say that the key has expired. A changed original can then still replace its
+                // copy, but the move deletes the key on neither server.
                 for (_, record) in listed.iter_mut().filter(|(key, _)| deleted.contains(key)) {
                     record.replace_range(record.len() - 1.., "1");
                 }
@@ -251,7 +264,8 @@ impl Mover {
     }
 }
 
-/// Returns why roles that have shared a database cannot meet again without harm, for the test of an edit.
+/// For the test of an edit that puts roles into one database again: returns a description if deleted keys could come
+/// back.
 pub(crate) async fn objection_to_sharing(
     servers: (&OpenServer, &OpenServer),
     other_prefixes: &[String],
@@ -272,7 +286,8 @@ pub(crate) async fn objection_to_sharing(
 }
 
 fn drop_other_prefixes(listed: &mut Records, other_prefixes: &[String]) {
-    // The empty prefix of another role would drop each key. A key that this role has changed since stays anyway.
+    // Ignore the empty prefix of another role, which would match each key. That is safe, because the move never
+    // replaces a key that has changed since it was listed.
     let mut others = other_prefixes.to_vec();
     others.retain(|prefix| !prefix.is_empty());
     listed.retain(|(key, _)| !has_prefix(key, &others));

@@ -44,7 +44,7 @@ struct Workers {
 pub(super) enum OwnershipCheck {
     /// The data may move.
     Passed,
-    /// Nothing shows that the app has moved, but it has no job to lose.
+    /// Nothing shows that the app's workers use the new server. But the old server has no job, so none can be lost.
     PassedWithoutJobs,
     /// The old server has nothing of this installation, so the round ends with this result.
     NothingToMove(Round),
@@ -103,7 +103,8 @@ impl Mover {
             return Ok(OwnershipCheck::NothingToMove(round));
         }
 
-        // A copy takes nothing away from a partner that has not moved yet.
+        // Moving jobs takes them away from any other owner, also from a partner in `app.sharedWith` that has not moved
+        // yet. Copying keys takes nothing away, so a partner does not block a copy.
         let old_owner = if queues.is_some() {
             old_owners.other_owner()
         } else {
@@ -146,7 +147,8 @@ impl Mover {
             doubt = with_reason(doubt, Doubt::SharedNewServer, reason);
         }
 
-        // Workers outrank each other doubt, because no confirmation should skip them.
+        // Report active workers in preference to any other doubt, so that the user does not confirm the move while
+        // workers still take jobs on the old server.
         if !self.spec.rolling
             && let Some(queues) = queues
         {
@@ -169,7 +171,8 @@ impl Mover {
         let file = &self.loaded()?.file;
         let needs_proof = file.app.framework == Framework::Generic && file.installation.is_some();
         let has_proof = self.spec.is_followed || self.spec.ownership == Ownership::Confirmed;
-        // The records go with their keys, so an app whose keys have all expired has none for a moment.
+        // A record is removed when its key is gone. If all keys have just expired, there are no records, so check the
+        // count of copied keys too.
         let has_had_keys =
             self.progress.moved > 0 || to.query(&command("EXISTS", self.key("copied"))).await?;
         if !needs_proof || has_proof || !has_had_keys {

@@ -40,9 +40,12 @@ const JOB_OVERHEAD: u64 = 500;
 /// Name of a queue's key for [`NOTE_PASSED_ON`].
 pub(super) const PASSED_ON: &str = "cabloy-agent:settings";
 
-/// Notes on the old server which settings a move has passed on, if they restrict the queue. They stay there, and
-/// `prepare.lua` ends a pause at a return only if it knows that the app has ended it elsewhere. A full server lets a
-/// script continue after a write that needs no memory.
+/// Records on the old server which settings a move has passed on, if they pause or limit the queue. The old server
+/// keeps these settings. If the app returns, `prepare.lua` needs the record to know that the app has resumed the queue
+/// on the other server.
+///
+/// `UNLINK` comes first so that this works on a full server: once a script has made a write that needs no memory, Redis
+/// also allows its other writes.
 const NOTE_PASSED_ON: &str = "local settings = by_name({unpack(ARGV, 2)})
 redis.call('UNLINK', KEYS[1])
 if settings.paused or settings.concurrency or settings.max then

@@ -98,7 +98,8 @@ impl Mover {
         {
             self.stop_move(id, target).await?;
             let records = self.key_of_move(id, "copied");
-            // If the source has lost its data since, each record would stand for a deletion.
+            // Use the records only if the source still has its marker. If the source has lost its data since, each
+            // recorded key would look deleted by the app, and the move would delete its copy.
             let marker = command("EXISTS", self.key_of_move(id, "originals"));
             if source.query(&marker).await? {
                 tracing::info!(id, "takes over the records of an unfinished copy");

@@ -17,7 +17,8 @@ impl Capacity {
         &self,
         server: &OpenServer,
     ) -> Result<Option<String>, Error> {
-        // A replica that was just promoted has left the master's own count. The sentinels still count it.
+        // A master no longer counts a replica that a failover has just promoted, but the sentinels still do. Take the
+        // larger number, so that `WAIT` fails on a former master.
         let replicas = server
             .confirm_master()
             .await?

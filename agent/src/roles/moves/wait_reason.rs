@@ -9,11 +9,12 @@ use crate::roles::transfer::wait_reason::WaitReason;
 impl Mover {
     /// Logs the reason if it has changed.
     pub(super) fn log_wait(&mut self, reason: WaitReason) {
-        // Agents keep polling the lease of a finished move, but nothing waits for that.
+        // Agents keep polling the lease of a finished move, which is not worth a log line.
         if self.progress.done {
             return;
         }
-        // In a pod that drains, another reason can win the race in `run`. The two must not alternate in the log.
+        // While the pod drains, the `select!` in `run` may return another error first. Always log `Draining`, so that
+        // two reasons do not alternate in the log.
         let reason = if *self.pod.draining.borrow() {
             WaitReason::Draining
         } else {

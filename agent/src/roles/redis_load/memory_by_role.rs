@@ -36,7 +36,8 @@ pub(super) struct Estimate {
 }
 
 impl Estimate {
-    /// Returns whether the estimate still holds. A server that fills within minutes must not get advice from before.
+    /// Returns whether the estimate is recent, and the used memory has changed by less than a fifth. If a server fills
+    /// within minutes, the earlier estimate would give wrong advice.
     pub(super) fn is_fresh(&self, used: u64, now: Duration) -> bool {
         now.saturating_sub(self.at) < INTERVAL && used.abs_diff(self.used) < self.used / 5
     }
@@ -95,8 +96,8 @@ async fn sample(
     Ok(roles)
 }
 
-/// Returns the memory for which one key of a sample stands. The result has a cap, because a huge key, such as the list
-/// of a queue, is rare.
+/// Extrapolates from one sampled key to the whole database. The result is capped, because a huge key, such as the list
+/// of a queue, is rare, and would distort the estimate if the sample happens to have it.
 fn scaled(bytes: u64, keys: u64, sampled: u64, used: u64) -> u64 {
     (bytes.saturating_mul(keys) / sampled).min(bytes.max(used / 20))
 }

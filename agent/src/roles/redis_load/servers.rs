@@ -119,7 +119,8 @@ fn distinct_clients(
             }
         }
     }
-    // A server gets the name of its first client. The user of the election may read only its own keys.
+    // A merged server keeps the name and the `INFO` of its first client. Put the election's clients last, because their
+    // Redis user may be allowed to read only the election's keys.
     distinct.sort_by_key(|(_, roles)| roles.iter().all(|role| role == REDLOCK_ROLE));
     distinct
 }
@@ -215,7 +216,8 @@ impl Reading {
         })
     }
 
-    /// Returns why a role cannot use the server. The election reports on its masters itself.
+    /// Returns why a role cannot use the server. Returns `None` if role `redlock` fails too, because the election then
+    /// reports the server.
     pub(super) fn failure(&self) -> Option<String> {
         let mut failures = self.failures.iter();
         let is_reported = failures.any(|(roles, _)| roles.contains(REDLOCK_ROLE));

@@ -64,7 +64,8 @@ impl App {
         let history = file.queues.as_ref().and_then(|queues| queues.history);
         let max_completed = history.and_then(|history| history.completed);
         let max_failed = history.and_then(|history| history.failed);
-        // Counts are sums over tenants. So they can exceed a limit that the advice would not lower.
+        // The counts are sums over all tenants, but the limit applies to each tenant. So a count can exceed a limit
+        // that is already as low as the advised one. The advice would then remove nothing.
         let surplus = |jobs: u64, limit: Option<u32>| match limit {
             Some(0..=KEPT_JOBS) => 0,
             _ => jobs.saturating_sub(KEPT_JOBS.into()),

@@ -167,7 +167,7 @@ pub(super) async fn check_write(server: &OpenServer, spec: &Switchover) -> Resul
     write.arg(scratch_key(spec)).arg("").arg("XX");
     let written = write.exec_async(&mut server.connection.clone()).await;
     match written.map_err(|error| classify(&error)) {
-        // The check of the commands names a missing permission.
+        // Ignore a missing permission here. `check_commands` reports it, with the name of the command.
         Err(error) if error.kind != ErrorKind::NoPermission => {
             let message = server.refusal(error.clone()).to_string();
             Err(Failure::of_server(&error, message))

@@ -113,7 +113,8 @@ impl<'a> KeyCopy<'a> {
         )))
     }
 
-    /// Goes through the keys that the new server has already, because a search of the old one finds no deleted key.
+    /// Deletes the copies and outdated keys on the new server whose originals no longer exist. This must scan the new
+    /// server, because a scan of the old one cannot find a deleted key.
     async fn sweep(&mut self, prefix: &str, lineage: &Lineage) -> Result<(), Error> {
         let origin = lineage.origin_of(prefix.as_bytes());
         let mut existing = 0;
@@ -160,7 +161,8 @@ impl<'a> KeyCopy<'a> {
         Ok(is_full.then(|| nearly_full(server, self.result.copied)))
     }
 
-    /// Deletes the copies of `all` prefixes if they reach the reserve.
+    /// Copies the keys of `prefix`. If the new server's free memory falls to the reserve, deletes the copies of `all`
+    /// prefixes and fails.
     async fn copy_prefix(&mut self, prefix: &str, all: &[String]) -> Result<(), Error> {
         let mut found = Keys::new(self.from, prefix);
         while let Some(keys) = found.next().await? {
@@ -234,7 +236,7 @@ impl<'a> KeyCopy<'a> {
         Ok(())
     }
 
-    /// Leaves a key behind that the app keeps changing, and that no hold is long enough for.
+    /// Stops copying a big key that the app keeps changing, because its copy takes longer than a hold may last.
     pub(super) async fn skip(&mut self, key: Vec<u8>) -> Result<(), Error> {
         self.leave_behind(&key, "it is too big for the pause")
             .await?;
@@ -242,7 +244,8 @@ impl<'a> KeyCopy<'a> {
         Ok(())
     }
 
-    /// Deletes an earlier copy of the key too, because the app would take it for the present value.
+    /// Records that a key is not copied. Also deletes an earlier copy of the key, because the app would take that copy
+    /// for the present value.
     async fn leave_behind(&mut self, key: &[u8], reason: &str) -> Result<(), Error> {
         let origin = self.lineage.map(|lineage| lineage.origin_of(key));
         let is_outdated = origin == Some(Origin::Outdated);
@@ -251,7 +254,8 @@ impl<'a> KeyCopy<'a> {
         Ok(())
     }
 
-    /// A process that changes the key meanwhile reports it, so a torn copy is replaced before the commit.
+    /// Copies a big key in pieces. If a process changes the key meanwhile, the copy may be inconsistent. But the
+    /// process reports the change, so the key is copied again before the commit.
     async fn copy_big(&mut self, key: &[u8], copy: &str, lineage: &Lineage) -> Result<(), Error> {
         if let Some(mut reader) = Reader::open(self.from, key).await? {
             let to = &self.register.server;

@@ -13,7 +13,7 @@ use crate::roles::transfer::server::{Error, OpenServer};
 pub(super) enum Origin {
     /// The app has left them there, and has lost no data since. Those that the old server lacks are deleted.
     Outdated,
-    /// They stay.
+    /// Nothing shows that the keys are outdated, so those that the old server lacks stay.
     Unknown,
 }
 
@@ -103,7 +103,7 @@ impl Lineage {
             .copied
             .iter()
             .find(|prefix| key.starts_with(prefix.as_bytes()));
-        // Such a key may never have been copied, so this server may have its only value.
+        // A key outside the copied prefixes may never have been copied, so the new server may have its only value.
         if prefix.is_none() && !is_of_limiter(key) {
             return Origin::Unknown;
         }
@@ -114,7 +114,8 @@ impl Lineage {
         marker.unwrap_or(&self.main).origin
     }
 
-    /// Fails unless `id` is what the old server had in the main marker. Otherwise a missing key is no deleted one.
+    /// Fails unless `id`, just read from the old server, is still the ID of the main marker. Otherwise that server has
+    /// lost its data, and a missing key does not mean that the app has deleted it.
     pub(super) fn check(&self, id: Option<&str>, from: &OpenServer) -> Result<(), Error> {
         if id == Some(self.main.id.as_str()) {
             return Ok(());

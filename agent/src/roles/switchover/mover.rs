@@ -27,8 +27,9 @@ use crate::roles::transfer::lineage_marker::LineageMarker;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
 use crate::roles::transfer::wait_reason::WaitReason;
 
-/// Time from the start of an attempt to its copy. Until then, the last command of an old pod may arrive, and a process
-/// that an emptied register has forgotten may still send. Bottleneck also names all its keys within this time.
+/// Time that an attempt waits before it copies. Meanwhile the last command of an old pod may still reach the old
+/// server. So may commands of a process that the register no longer lists, because the new server has lost its data.
+/// Within this time, Bottleneck also sends a command that names all its keys.
 const SETTLING_TIME: Duration = Duration::from_secs(10);
 
 /// Interval between two looks for changed keys, and between two tries of the commit during a hold.
@@ -48,11 +49,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(15);
 /// Time without a successful hold after which a person should know.
 const STUCK_AFTER: Duration = Duration::from_secs(30);
 
-/// Time for the copy of one changing key from which no hold can succeed. A hold lasts 700 ms, and copies such a key
-/// twice: at its start, and after the last reports.
+/// If one changing key takes this long to copy, no hold can succeed. A hold lasts 700 ms, and copies such a key twice:
+/// at its start, and after the processes' last reports.
 const TOO_SLOW_FOR_HOLD: Duration = Duration::from_millis(350);
 
-/// Number of failed attempts of one agent that a restart or a failover can explain.
+/// Number of failed attempts of one agent that are reported only as retries, because a restart or a failover of Redis
+/// can explain them.
 const MAX_QUIET_FAILURES: u32 = 3;
 
 /// Makes attempts as long as the operator permits a commit, and restarts whenever it changes the switchover.
@@ -137,14 +139,16 @@ async fn attempt(
         }
         switched
     };
-    // The work comes first, so that the renewal does not take its commit for a dismissal.
+    // Poll the work first. After the commit, the register refuses a renewal, which would look as if another agent had
+    // taken over.
     let lineage = tokio::select! {
         biased;
         switched = Box::pin(work) => switched?,
         Err(error) = keep_renewing(&register) => return Err(error),
     };
     if let Some((lineage, from)) = lineage.zip(from.as_ref()) {
-        // Without the marker, a revert keeps the outdated keys.
+        // The commit has happened, so only log a failure. Without the marker, a later revert keeps the outdated keys on
+        // the old server.
         let marked = lineage.mark_as_left(from).await;
         marked.or_log("mark the old server as left");
     }
@@ -172,7 +176,7 @@ async fn give_up(register: &Register, error: &Error, failures: u32) {
     let delay = match error {
         Error::LeaseTaken | Error::Unable(_) => return,
         Error::OwnershipUnclear(..) => Delay::OwnershipUnclear(message),
-        // The watcher reports a server that stays away.
+        // Retry quietly at first. If the server stays unreachable, the watcher reports its outage.
         Error::NoConnection(..) | Error::Unconfirmed(..) if failures <= MAX_QUIET_FAILURES => {
             Delay::Retrying(message)
         }
@@ -208,7 +212,8 @@ async fn force(prefixes: &Prefixes, register: &Register) -> Result<(), Error> {
     Ok(())
 }
 
-/// Copies and commits. Returns the markers of the copied keys, if a revert may take their originals for outdated.
+/// Copies the keys and commits. Returns the lineage with which to mark the old server as left. Returns `None` if there
+/// are no keys to copy, or if the copy is incomplete: a revert must then not delete the originals as outdated.
 async fn switch(
     pod: &Pod,
     spec: &Switchover,
@@ -294,7 +299,7 @@ async fn hold_and_commit(
     let started = Instant::now();
     let mut next_try = started;
     let mut backoff = FIRST_BACKOFF;
-    // A big key that the app does not change delays nothing.
+    // Forget the big keys of the first full copy. Only a big key that the app changes again can delay the commit.
     copy.biggest_key = None;
     loop {
         let changed = copy.copy_changed().await?;

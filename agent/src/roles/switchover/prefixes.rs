@@ -39,7 +39,8 @@ impl Prefixes {
             prefixes.emptied.extend(client.emptied.clone());
         }
 
-        // The keys of a cache with a prefix of its own are copied as well. Other data may have the same prefix.
+        // If the image gives a cache another prefix, copy its keys instead of emptying them, because other data may
+        // have the same prefix.
         let queues = bull_prefix(app);
         for ReportedPrefix { client, prefix } in reported {
             let has_keys = spec.clients.iter().any(|known| {

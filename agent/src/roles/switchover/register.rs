@@ -50,7 +50,7 @@ pub(super) fn prefix(spec: &Switchover) -> &str {
     spec.register.split(AGENT_INFIX).next().unwrap_or_default()
 }
 
-/// Result of a step that members can hold up.
+/// Result of a step that the members of the register, which are the app's processes, can delay.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Done,
@@ -78,7 +78,8 @@ impl Register {
             keys: [
                 spec.register.clone(),
                 format!("{}:changed", spec.register),
-                // A later switchover to this server has another register, but finds the same copies.
+                // This key does not depend on the register's key. A later switchover to this server has another
+                // register, and must still know which keys are copies.
                 format!("{}{AGENT_INFIX}copies", prefix(spec)),
                 format!("{}:deleted", spec.register),
             ],
@@ -187,8 +188,8 @@ impl Register {
         self.run("resume-copies", lineage).await
     }
 
-    /// Takes keys of the new server, each with whether the old one has it too. Deletes the others if they are copies or
-    /// outdated. Returns how many of the remaining keys were there before any copy.
+    /// Checks keys of the new server. Each comes with whether the old server has it too. Deletes a key that the old
+    /// server lacks if it is a copy or outdated. Returns how many of the remaining keys were there before any copy.
     pub(super) async fn sweep(
         &self,
         is_outdated: bool,
@@ -246,7 +247,7 @@ impl Register {
         self.query::<redis::Value>(step, arguments).await.map(drop)
     }
 
-    /// Runs such a step, and returns its list.
+    /// Works like [`Self::run`], and returns the list in the step's reply.
     async fn query<T: redis::FromRedisValue>(
         &self,
         step: &str,

@@ -21,7 +21,8 @@ pub(super) async fn watch(
 ) {
     let mut old = Contact::default();
     let mut new = Contact::default();
-    // It stays, because the operator may poll only when a full server has just taken a write.
+    // Keep a lasting refusal once it is found. A full server accepts a write now and then, and the operator could
+    // otherwise miss the refusal by polling at such a moment.
     let mut refusal = None;
     loop {
         let spec = specs.borrow_and_update().clone();
@@ -52,7 +53,8 @@ pub(super) async fn watch(
             add_register(&mut progress, snapshot, &spec, &app.unwrap_or_default());
         }
 
-        // The report of a commit must outlive the register, which a restart of the server may lose.
+        // Stop watching after the commit, so that the board keeps reporting it even if a restart of the new server
+        // loses the register.
         let is_committed = progress.commit.is_some();
         board.0.lock().insert(spec.id, progress);
         if is_committed {
@@ -64,7 +66,8 @@ pub(super) async fn watch(
     }
 }
 
-/// Returns whether this is a new pod. Other pods have other Secrets, so their failures say nothing about it.
+/// Returns whether this is a new pod, which borrows the old server. Other pods have other Secrets, so their failures do
+/// not show whether new pods can use that server.
 fn borrows(pod: &Pod, spec: &Switchover) -> bool {
     let loaded = pod.loaded();
     !*pod.draining.borrow() && loaded.is_some_and(|loaded| loaded.app_redis.borrows_in(spec))

@@ -66,8 +66,9 @@ pub(crate) async fn write_marker(
     to: &OpenServer,
     key: &str,
 ) -> Result<Option<String>, Error> {
-    // All agents of a move use the first value. It never expires, so a slow answer cannot hide it.
-    // A full server lets the script continue after a write that needs no memory.
+    // All agents of a move use the first value. The key never expires, so it cannot vanish before a slow server
+    // answers. `PERSIST` comes first so that this works on a full server: once a script has made a write that needs no
+    // memory, Redis also allows its other writes.
     let code = "redis.call('PERSIST', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1], 'NX')
 return redis.call('GET', KEYS[1])";
     let new = uuid::Uuid::new_v4().to_string();

@@ -14,7 +14,8 @@ const COMPRESSION: usize = 4;
 
 /// Returns `None` if the key no longer exists.
 pub(super) async fn read(pieces: &Pieces<'_>) -> Result<Option<Vec<u8>>, Error> {
-    // The server would serve nobody while it dumps a huge key in vain. Users need not allow this command.
+    // Measure first, because `DUMP` of a huge key blocks the server, and its result would be too large anyway. The
+    // Redis user may lack the permission for `MEMORY USAGE`, so ignore an error.
     let mut measure = command("MEMORY", "USAGE");
     let usage = pieces.server.query(measure.arg(pieces.key)).await;
     let usage: Option<usize> = usage.or_log("measure a key").flatten();

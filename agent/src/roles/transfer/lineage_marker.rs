@@ -14,14 +14,19 @@
 use super::AGENT_INFIX;
 use super::server::{Error, OpenServer, command, script};
 
-/// Start of the IDs that moves create. The operator keeps no time for those.
+/// Start of the lineage IDs that moves create. The IDs of switchovers start with `data_since`, a time that the operator
+/// does not keep for moves.
 pub(crate) const OF_MOVE: &str = "move";
 
 const RETURNED: &str = "returned";
 
-/// Returns the ID of the server in use. Each ID starts with the first or the third argument, so a server to which the
-/// app has come without a copy gets a new one. Its marker from an earlier time says nothing about the servers that the
-/// app has used since. A full server lets a script continue after a write that needs no memory.
+/// Returns the lineage ID of the server in use, and creates one if necessary.
+///
+/// The stored ID is kept only if it starts with `ARGV[1]` or `ARGV[3]`. So a server to which the app has come without a
+/// copy gets a new ID: its earlier marker says nothing about the servers that the app has used since.
+///
+/// `UNLINK` comes first so that this works on a full server: once a script has made a write that needs no memory, Redis
+/// also allows its other writes.
 const READ_OR_CREATE: &str = "local id = redis.call('GET', KEYS[1])
 local start = id and string.match(id, '^(%w+):%x+$')
 if start == ARGV[1] or start == ARGV[3] then return id end

@@ -96,7 +96,8 @@ impl<'a> Pieces<'a> {
                 let permission = format!("+{}", command.to_lowercase());
                 Err(Error::lacks_permission(self.server, &permission))
             }
-            // For example, a script cannot pass on the number of deliveries of a message that a consumer has given up.
+            // A reply can have a value that a script cannot return intact, such as the number of deliveries of a stream
+            // entry that its consumer has given up.
             answer => redis::from_redis_value(self.server.with_address(answer)?).map_err(|_| {
                 Error::Uncopyable(format!("the agent cannot read its reply to {command}"))
             }),

@@ -19,7 +19,8 @@ use crate::redis::role_connections::{RoleConnections, connect_to_read};
 /// Reason why a move makes no progress.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
-    /// This agent ends, has an older revision, or lacks a password.
+    /// This agent cannot work on the move, for example because its pod drains, has an older revision, or lacks a
+    /// password.
     #[error("this agent cannot carry it out")]
     Unable(WaitReason),
     #[error("another agent carries it out")]

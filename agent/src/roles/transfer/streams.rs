@@ -10,7 +10,8 @@ use super::pieces::{MAX_ELEMENTS, Pieces};
 use super::server::{Error, OpenServer};
 use crate::log::OrLog as _;
 
-/// Permissions that only the copy of a stream in parts needs. A user gets all at once, instead of one for each attempt.
+/// Permissions that only the copy of a stream in parts needs. An error names all of them, so that the user need not add
+/// one after each failed attempt.
 const PERMISSIONS: &str = "+xinfo +xpending +xgroup +xreadgroup +xclaim +xsetid";
 
 /// ID before that of any entry.
@@ -154,7 +155,8 @@ impl StreamReader {
                 (Part::Pending(name_of(group), pending), next)
             }
             Position::Entries(first) => {
-                // The app may add entries faster than they are read, so the copy ends at the last ID of its start.
+                // The app may add entries faster than they are read. So read only up to the last ID that the stream had
+                // when the copy started.
                 let range = |count| (first.clone(), self.head.last_id.clone(), "COUNT", count);
                 let (entries, count): (Vec<Entry>, _) = pieces.read_next("XRANGE", range).await?;
                 let next = entries.get(count - 1).and_then(|(id, _)| id_after(id));
