@@ -228,7 +228,8 @@ impl AgentPoller {
     }
 }
 
-/// Returns the token in the status of the pod's resource. So even the first poll after a restart has it.
+/// Returns the agent token from the status of the pod's resource. The status is stored, so the token is known even for
+/// the first poll after a restart of the operator.
 fn token_of(target: &Target, resources: &Store<StoredCluster>) -> Option<AgentToken> {
     let (namespace, cluster) = &target.cluster;
     let resource = resources.get(&ObjectRef::new(cluster).within(namespace))?;
@@ -410,7 +411,8 @@ fn summary(mut status: AgentStatus) -> Result<AgentStatus, PollError> {
         .values_mut()
         .filter_map(|test| test.error.as_mut())
         .for_each(|error| error.message = error.message.shortened(MAX_TEXT));
-    // Each failed job would start a reconciliation, which does not need them.
+    // Reconciliations do not use these lists. If they were kept, each failed job would change the answer and trigger a
+    // reconciliation.
     status.queues_with_failures.clear();
     status.stalling_jobs.clear();
     status.job_receipts.truncate(MAX_ITEMS);

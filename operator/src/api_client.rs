@@ -7,9 +7,10 @@ use hyper::{Request, Response};
 use kube::{Client, Config, client::Body};
 use tower::BoxError;
 
-/// Time after which the API server ends a watch, in seconds. The next one continues at its position.
+/// Time after which the API server ends a watch, in seconds. The next watch continues at the same position.
 ///
-/// A load balancer may drop a connection in silence. Only the missing end shows that, so edits wait at most this long.
+/// A load balancer may drop a connection without closing it. The operator notices that only when the watch fails to end
+/// in time, so this also limits how long an edit can go unnoticed.
 pub const WATCH_SECONDS: u32 = 50;
 
 /// Timeout of a silent watch.
@@ -27,7 +28,8 @@ pub async fn connect() -> anyhow::Result<Client> {
 
 fn with_timeouts(mut config: Config) -> kube::Result<Client> {
     config.read_timeout = Some(READ_TIMEOUT);
-    // Otherwise the idle time in the pool would count, and cut a watch short.
+    // Start the read timeout at each request. Otherwise the time that a connection has been idle in the pool would
+    // count too, and a watch could time out early.
     config.reset_reader_on_write = true;
     // kube would repeat a throttled request for minutes, in silence. Each caller has its own backoff.
     config.default_retry = false;

@@ -124,7 +124,7 @@ pub(crate) struct AgentOptions {
 
 fn dashboard_url(text: &str) -> Result<String, &'static str> {
     let has_scheme = text.starts_with("https://") || text.starts_with("http://");
-    // Each message would publish a key or a password in it.
+    // Each notification contains this address, so it would publish a key in the query or a password before the `@`.
     if !has_scheme || text.contains(['?', '#', '@', ' ']) {
         return Err("write an address without a key, such as https://ops.example.com/cabloy");
     }
@@ -240,7 +240,8 @@ impl Run {
             settings: self.agent.into(),
             metrics,
             health,
-            // A namespace whose requests hang leaves a quarter to the others.
+            // One namespace may use at most three quarters of the permits, so that the others still get some if its
+            // requests hang.
             permits: Permits::new(concurrency, (concurrency * 3 / 4).max(1)),
         });
         for namespace in scopes {
@@ -274,7 +275,8 @@ impl Run {
         };
         let ended = tokio::select! {
             ended = work => ended,
-            // Another replica may start now, so running reconciliations are not finished.
+            // The Lease is lost, and another replica may start now. So exit at once, without finishing the running
+            // reconciliations.
             () = lease.keep() => return Err(anyhow::anyhow!("the Lease could not be renewed")),
         };
         lease.release().await;

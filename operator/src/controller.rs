@@ -168,8 +168,9 @@ async fn run_steps(
     )
     .await?;
     for (workload, live) in &observed.workloads {
-        // Kubernetes writes the policy's refusal into a Deployment only after it has observed the edit. So follow a
-        // Deployment that it has not observed yet, too.
+        // The chart's admission policy refuses a Deployment's new `ReplicaSet` until it has the injected fields.
+        // Kubernetes records that refusal only after it has observed the edit. So also follow a Deployment whose edit
+        // it has not observed yet.
         let may_wait = |live: &LiveWorkload| live.awaits_injection() || !live.is_observed();
         if live.as_ref().is_some_and(may_wait) {
             context.waiting_deploys.follow(client, identity, workload);

@@ -119,7 +119,8 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
     let lists = Lists { reading, relisted };
     let (clusters, mut writer) = reflector::store();
     let stored = clusters.clone();
-    // The controller compares each event of a resource with the last one, so it must get the listed ones too.
+    // The controller reconciles a resource when it gets an event that differs from the last one. So this stream must
+    // also return the resources of each list.
     let clusters_events = events(
         api(client, namespace),
         all().page_size(LARGE_OBJECTS_PAGE_SIZE),
@@ -205,8 +206,9 @@ where
 
 /// Watches objects, and returns each change after `write` has stored it.
 ///
-/// A store gets the objects of a list only after its last page. A reconciliation before that would not find them, and
-/// nothing would repeat it. So at the end of a list, the stream returns the objects of `listed` instead.
+/// A store gets the objects of a list only after the last page. If the stream returned an object earlier, its
+/// reconciliation would not find it in the store, and no later event would trigger another one. So the stream returns
+/// nothing during a list, and the result of `listed` at its end.
 fn events<K>(
     api: Api<Pruned<K>>,
     config: watcher::Config,

@@ -267,7 +267,8 @@ impl PollQueue {
 
     /// Removes leaders that have not answered in time, and returns their resources.
     pub fn expire_leaders(&mut self, now: Instant) -> Vec<ClusterKey> {
-        // Behind many silent agents, a leader may wait long for its next poll. That wait shows nothing about it.
+        // If many unreachable agents hold the permits, a leader's next poll can start late. So keep a leader beyond its
+        // timeout if its last poll succeeded and showed that it leads.
         let only_waits = |state: &PollState| {
             state.failures == 0 && state.answer.as_deref().and_then(leading_token).is_some()
         };
@@ -335,8 +336,9 @@ fn significant_part(status: &AgentStatus) -> AgentStatus {
         guard.trimmed = 0;
     }
 
-    // Messages may contain counts or durations. The next write of the status includes them. But those of the leader's
-    // duties and of a step name the job or startup in question, which should not wait for that.
+    // Ignore the messages of problems, because counts or durations in them change all the time. The next write of the
+    // status includes them anyway. Keep the messages of the leader's duties and of progress steps: they name a job or a
+    // startup, and the status should show a new name at once.
     for problem in &mut part.problems {
         if problem.reason.source() != Source::Leader && !problem.reason.has(Trait::Progress) {
             problem.message = Message::default();

@@ -58,10 +58,12 @@ const RESTORE_TIME: SignedDuration = SignedDuration::from_hours(1);
 /// Time for which a restored workload waits for its resource. It is short, because a copy uses the original's Redis.
 const WORKLOAD_RESTORE_TIME: SignedDuration = SignedDuration::from_mins(3);
 
-/// Time by which the deletion of a resource can seem later than the next creation, whose time has whole seconds.
+/// Tolerance for comparing the deletion of a resource with the creation of a workload. The watch reports a deletion
+/// late, and creation times have whole seconds, so the deletion can seem to be the later event when it was not.
 const WATCH_DELAY: SignedDuration = SignedDuration::from_secs(2);
 
-/// Time in which agents report how a switchover has ended. After it, the old server counts as the active one.
+/// Time for which the cleanup waits until agents report whether an open switchover has committed. After that, the old
+/// server counts as the active one.
 const WITHDRAWAL_TIME: SignedDuration = SignedDuration::from_mins(2);
 
 /// Last state of the resources that the watch has shown, by namespace and name.
@@ -111,7 +113,8 @@ impl SeenResources {
 /// Workload of a deleted resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Orphan {
-    /// It has no name and no UID if the workload has kept its settings, and its owner asks to remove them.
+    /// Resource that has claimed the workload. Name and UID are empty if the workload has only kept its settings, and
+    /// an annotation asks to remove them.
     cluster: ClusterRef,
     workload: WorkloadRef,
     /// UID of the workload.
@@ -124,15 +127,19 @@ struct Orphan {
 }
 
 impl Orphan {
-    /// Returns whether the workload has just been created with its claim, so that a restore may still bring the
-    /// resource. The watch has shown that for the last time at `last_seen`, if at all since it `started`.
+    /// Returns whether to wait for the resource before releasing the workload. A restore from a backup can create a
+    /// workload, with its claim, before the resource.
+    ///
+    /// `last_seen` is when the watch has last shown the resource, if it has at all. `started` is the start of the
+    /// watch.
     fn awaits_resource(
         &self,
         last_seen: Option<Timestamp>,
         started: Timestamp,
         now: Timestamp,
     ) -> bool {
-        // An injection raises the generation.
+        // An injection raises the generation. So a workload with a claim and generation 1 was created with that claim,
+        // as by a restore.
         let is_unedited = self.generation == 1;
         let is_copy = match last_seen {
             Some(seen) if is_unedited => seen.duration_since(self.created) < WATCH_DELAY,
@@ -388,7 +395,8 @@ fn cleanup_span(cluster: &ClusterRef) -> Span {
 
 /// Returns the workloads whose resource is deleted and that no other resource lists.
 fn orphans(stores: &Stores, clusters: &[Arc<StoredCluster>]) -> Vec<Orphan> {
-    // A copy of a workload in another namespace has the claim of the original.
+    // Compare the namespace as well as the UID, because a copy of a workload in another namespace has the claim of the
+    // original.
     let uids: HashSet<_> = clusters
         .iter()
         .map(|cluster| cluster.meta())
@@ -458,9 +466,10 @@ where
         .collect()
 }
 
-/// Returns `ConfigMaps` of deleted resources without remaining workloads, revisions and pods.
+/// Returns the `ConfigMaps` of deleted resources that have no workloads, revisions or pods left.
 ///
-/// While a revision exists, somebody may roll back to it. Those of roles always stay, because any manifest may read them.
+/// While a revision exists, a user may roll back to it. The `ConfigMaps` of roles always stay, because any manifest may
+/// read them.
 fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef, String)> {
     let mut unused = stores.config_maps.clusters();
     for cluster in stores.clusters.state() {

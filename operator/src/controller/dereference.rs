@@ -166,7 +166,8 @@ pub async fn dereference(
     let leader = agents.leader(&identity.namespace, &identity.name);
     let mut reports = reports(agents, &pods, agent_file.as_ref(), leader.is_some()).await;
     if claimed.iter().any(|reference| !listed.contains(reference)) {
-        // Only the app knows whether it needs the settings that it is about to lose.
+        // A workload is about to be released. Poll its agents now, because only the app's processes know whether its
+        // own settings lead to its data.
         let mut running: Vec<_> = pods.iter().filter(|pod| pod.agent_runs).cloned().collect();
         running.truncate(MAX_POLLS_BEFORE_RESTART);
         let answers = agents
@@ -223,7 +224,8 @@ async fn env_keys<'a>(
     Ok(keys)
 }
 
-/// Returns whether the next step may permit a commit. That needs all pods, also one that the watch has not received.
+/// Returns whether this reconciliation may permit the commit of a switchover. That decision needs all pods, so they are
+/// then listed from the API server: the watch may not have received the newest one.
 fn announces_switchover(file: &AgentFile) -> bool {
     let mut open = file.switchovers.open.iter();
     open.any(|open| open.stage == Stage::Announced)
@@ -290,8 +292,10 @@ async fn reports(
     reports
 }
 
-/// Replaces the last answers with new ones, and returns whether there are any. A restart must wait for a migration,
-/// and the last answers may be older than its start. After a start of the operator, there are none yet.
+/// Polls the agents of the unready pods before a restart, and returns whether any has answered.
+///
+/// A restart must wait for a running migration. The stored answers may be from before the migration began, and there
+/// are none just after the operator has started.
 pub async fn poll_before_restart(agents: &AgentPoller, observed: &mut ObservedState) -> bool {
     let mut pods: Vec<_> = observed
         .pods
@@ -369,7 +373,7 @@ async fn read_config_map(
 
 /// Parses a file of one of the operator's `ConfigMaps`. Returns `None` if there is no such file.
 ///
-/// An unreadable file is an error. A new file would lose the state that only this one has.
+/// An unreadable file is an error. If the operator wrote a new file instead, the state in the old one would be lost.
 fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<Option<T>, Error> {
     let has_cluster_label = map.labels().contains_key(CLUSTER_LABEL);
     let text = map.data.as_ref().and_then(|data| data.get(file));
@@ -396,7 +400,8 @@ fn parse<T: serde::de::DeserializeOwned>(map: &ConfigMap, file: &str) -> Result<
     }
 }
 
-/// Checks the files of a boot `ConfigMap` that later steps read. Without them, no move would start.
+/// Checks that later steps can read the files of a boot `ConfigMap`. They would otherwise not see the pods' old
+/// servers, and an edit would start no move.
 fn check_boot(boot: &ConfigMap) -> Result<(), Error> {
     parse::<serde_json::Value>(boot, INJECTED_FIELDS)?;
     for role in parse::<BootFile>(boot, BOOT_FILE)?

@@ -168,7 +168,7 @@ pub fn restored_schedules_note(
     after: &CabloyClusterStatus,
 ) -> Option<String> {
     let after = after.native_schedules.as_ref()?;
-    // Without an earlier status, an Event may already have reported them.
+    // Without an earlier status, report nothing: the count may include restores that an Event has already reported.
     let before = before?.native_schedules.as_ref()?;
     let last_time = |status: &NativeSchedulesStatus| {
         let last = status.last_restored.as_ref()?;
@@ -177,7 +177,8 @@ pub fn restored_schedules_note(
     let count = if after.restored > before.restored {
         after.restored - before.restored
     } else if last_time(after) > last_time(before) {
-        // Redis has lost the count together with the schedules.
+        // The count has not grown, but the last restore is newer. So Redis has lost the count together with the
+        // schedules, and has counted from zero since.
         after.restored
     } else {
         return None;

@@ -95,7 +95,8 @@ pub async fn run(
     let counting = report_readiness_and_metrics(context.clone(), namespace)
         .instrument(tracing::info_span!("metrics"));
 
-    // The controller waits for its first list, also during a shutdown. This ends the wait.
+    // kube's controller waits for its first list even during a shutdown. This future ends if the shutdown comes before
+    // the lists are read, so that the operator can exit.
     let abandoned = {
         let stores = stores.clone();
         let shutdown = shutdown.clone();

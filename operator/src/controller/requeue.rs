@@ -19,8 +19,8 @@ const MAX_BACKOFF: Duration = Duration::from_mins(2);
 /// Interval between two reconciliations if no event arrives.
 pub(super) const RESYNC: Duration = Duration::from_mins(10);
 
-/// Interval between two attempts while a person has to act. The operator does not watch everything that they may
-/// correct.
+/// Interval between two reconciliations while the user has to fix something. The operator does not watch every object
+/// that the fix may change.
 const STALLED_REQUEUE: Duration = Duration::from_mins(1);
 
 /// Interval between two reconciliations while data or the election moves to other servers, or a restart waits.
@@ -96,8 +96,10 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// Returns the number of failures in a row after another one. Only retries count: an event, such as a new pod, can
-    /// trigger a reconciliation at any time.
+    /// Returns the number of failures in a row, including the one that has just happened.
+    ///
+    /// An event, such as a new pod, can trigger a reconciliation long before the backoff has passed. Its failure does
+    /// not count, so that a burst of events does not raise the backoff.
     pub(super) fn failures_now(&self, now: Instant) -> u32 {
         let pause = self.reconciled.map(|(_, at)| now.duration_since(at));
         let is_too_early_for_retry =

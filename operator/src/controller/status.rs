@@ -224,9 +224,10 @@ impl StatusBuilder<'_> {
     /// Stores the diagnosis. Returns the summary, the conditions of these types, and each other one that has a finding.
     fn evaluate(&mut self, types: &[ConditionType], only_grows: bool) -> Vec<Draft> {
         let place = &self.identity.place();
-        // The pod serves and may have recovered. So it fails no condition for which a pipeline waits.
+        // A pod that has crashed recently but serves now may have recovered. So show its fault, but let it fail no
+        // condition that a pipeline may wait for.
         let recent_fault = workloads::recent_fault(&self.findings, self.observed);
-        // Nor does an incident, because nobody can end it.
+        // An incident fails no condition either, because it is in the past and the user can do nothing to clear it.
         let incidents = self
             .observed
             .incidents()
@@ -238,7 +239,7 @@ impl StatusBuilder<'_> {
         add_log_commands(&mut self.findings);
 
         let mut drafts = summarize(&self.findings, only_grows, place);
-        // A past event must not stand where people look for the reason why nothing runs.
+        // Show a past fault or incident in the message of `Ready`, unless no pod runs. That message must then say why.
         let has_no_pod = |finding: &Finding| finding.kind() == ProblemKind::NoPod;
         if let Some(finding) = past.into_iter().next()
             && !self.findings.iter().any(has_no_pod)
@@ -350,7 +351,8 @@ fn record_applied(
     findings
 }
 
-/// Returns whether agents run, but the first answers are missing: all of them, or that of the leader that others name.
+/// Returns whether agents run, but the operator still waits for first answers: no agent has been polled yet, or the
+/// agents name a leader that has not been polled yet.
 #[must_use]
 pub fn awaits_agents(observed: &ObservedState) -> bool {
     let has_agents = agents::expected(observed).next().is_some();

@@ -46,7 +46,8 @@ pub(super) fn controller(
         Some(((), relists))
     });
     Controller::for_stream(clusters, stores.clusters)
-        // A limit here would let one namespace fill all places while it waits for the permits.
+        // Set no limit of concurrency here. The reconciliations of one namespace could use up that limit while they
+        // wait for their permits, and block the other namespaces.
         .with_config(Config::default().debounce(DEBOUNCE))
         .trigger_backoff(WatchBackoff::none())
         .reconcile_all_on(relists)
@@ -62,7 +63,8 @@ pub(super) fn controller(
         })
 }
 
-/// Triggers each resource once in [`RESYNC`], so that no lost event lasts. The triggers are spread over that time.
+/// Triggers each resource once in [`RESYNC`], so that a missed watch event is corrected by then. The triggers are
+/// spread over that time.
 pub(super) async fn resync(clusters: Store<StoredCluster>, trigger: Trigger) {
     loop {
         let all: Vec<_> = clusters
@@ -81,7 +83,7 @@ pub(super) async fn resync(clusters: Store<StoredCluster>, trigger: Trigger) {
 
 /// Reason of a trigger, for the log.
 pub(super) enum Cause<'a> {
-    /// Its turn has come.
+    /// The periodic resync has reached the resource.
     Resync,
     /// The agents report a change.
     Agents,

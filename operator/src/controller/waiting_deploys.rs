@@ -1,7 +1,8 @@
-//! Keeps Kubernetes trying to create a `ReplicaSet` that the chart's policy has refused.
+//! Keeps Kubernetes trying to create a `ReplicaSet` that the chart's admission policy has refused.
 //!
-//! Kubernetes gives up after about 80 s, until the Deployment changes. The injection is such a change. But a wait also ends
-//! when its resource is paused, edited or deleted, so the operator changes an annotation for as long as it lasts.
+//! Kubernetes stops retrying after about 80 s, and tries again only when the Deployment changes. The injection is such
+//! a change. But the reason for the refusal can also end without a change of the Deployment, when the resource is
+//! paused, edited or deleted. So the operator keeps changing an annotation of the Deployment while its deploy waits.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,7 +26,8 @@ const INTERVAL: Duration = Duration::from_secs(30);
 pub(super) struct WaitingDeploys(Arc<Mutex<BTreeSet<(String, WorkloadRef)>>>);
 
 impl WaitingDeploys {
-    /// Follows a workload that may wait, until it does not.
+    /// Starts a task that retries the deploy of a Deployment until that deploy no longer waits. Does nothing if the
+    /// Deployment has such a task already.
     pub(super) fn follow(&self, client: &Client, identity: &ClusterRef, workload: &WorkloadRef) {
         let key = (identity.namespace.clone(), workload.clone());
         if workload.kind != WorkloadKind::Deployment || !self.0.lock().insert(key.clone()) {
@@ -51,7 +53,8 @@ impl WaitingDeploys {
     }
 }
 
-/// Changes the annotation of a Deployment that waits, and removes that of any other. Returns whether it waits.
+/// If the Deployment's deploy still waits, updates the annotation that makes Kubernetes retry. Otherwise removes the
+/// annotation. Returns whether the deploy waits.
 async fn retry(
     client: &Client,
     identity: &ClusterRef,

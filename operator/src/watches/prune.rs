@@ -136,7 +136,8 @@ impl Watched for ConfigMap {
                 if script != cabloy_plan::SCRIPT_SINCE_0_5 {
                     data.remove(script);
                 } else if let Some(text) = data.get_mut(script) {
-                    // Its name shows the release.
+                    // Keep this script's key without its text, because the key shows that release 0.5 or later has
+                    // written the `ConfigMap`.
                     *text = String::new();
                 }
             }

@@ -54,7 +54,8 @@ impl Written {
         (!messages.is_empty()).then(|| Blocked::WorkloadRefused(messages.join("; ")))
     }
 
-    /// Returns those of these `ConfigMaps` that were not written, each with the reason. They block no workload then.
+    /// Removes the failures of the `ConfigMaps` in `names`, so that they block no workload. Returns each name with its
+    /// reason.
     pub fn take_failures(&mut self, names: &[String]) -> Vec<(String, String)> {
         let conflicts = self
             .conflicts
@@ -87,7 +88,7 @@ pub(super) async fn apply(
 ) -> Result<Written, Error> {
     let api = Api::namespaced(client.clone(), &identity.namespace);
     let mut written = Written::default();
-    // Each concurrent request would need its own connection, whose buffers stay in memory.
+    // Write one at a time. Each concurrent request would need its own connection, whose buffers stay in memory.
     for wanted in config_maps {
         let config_map = wanted.name_any();
         let current = observed.config_maps.get(&config_map);
@@ -160,7 +161,7 @@ fn has_key(map: &ConfigMap, key: &str) -> bool {
 /// Returns whether the `ConfigMap` is that of a role.
 #[must_use]
 pub fn is_of_role(map: &ConfigMap) -> bool {
-    // A boot `ConfigMap` has this key for a role called `client`.
+    // Check `BOOT_FILE` too, because a boot `ConfigMap` also has the key `CLIENT_FILE` if a role is called `client`.
     has_key(map, CLIENT_FILE) && !has_key(map, BOOT_FILE)
 }
 
@@ -209,7 +210,8 @@ async fn write(
     }
 }
 
-/// Creates a `ConfigMap`. Returns `None` if the name belongs to a foreign one. A server-side apply would overwrite it.
+/// Creates a `ConfigMap`. Returns `None` if a foreign `ConfigMap` has the name. This does not use server-side apply,
+/// which would overwrite the foreign one.
 async fn create(api: &Api<ConfigMap>, wanted: &ConfigMap) -> kube::Result<Option<ConfigMap>> {
     let mut new = wanted.clone();
     new.metadata.resource_version = None;
@@ -370,7 +372,8 @@ async fn boot_maps_in_use(client: &Client, identity: &ClusterRef) -> Result<Vec<
     Ok(from_sets.chain(from_revisions).collect())
 }
 
-/// A copy of a `ConfigMap` has the same labels, so only the managed fields show who created it.
+/// Returns whether the operator created a `ConfigMap`. A user's copy has the same labels, so only the managed fields
+/// show that.
 fn is_created_by_operator(map: &PartialObjectMeta<ConfigMap>) -> bool {
     map.managed_fields()
         .iter()

@@ -31,8 +31,10 @@ pub(super) fn hash_with_moves(hash: &str, moves: &[RoleMove]) -> String {
     format!("{hash}.{}", hex(&[moves.as_bytes()], 16))
 }
 
-/// Adds the switchovers to the hash of the agents' files. Borrowing processes may wait for the end of one, so that
-/// counts too. Before the first one, no pod needs the active servers.
+/// Adds the switchovers to the hash of the agents' files.
+///
+/// The hash covers the whole state, because processes that borrow a server may be waiting to read that a switchover has
+/// ended. Before the first switchover the hash is unchanged, because no pod needs the list of active servers yet.
 pub(super) fn hash_with_switchovers(hash: &str, state: &SwitchoverState) -> String {
     if state.last_id == 0 {
         return hash.to_owned();
@@ -68,7 +70,8 @@ pub(super) async fn sync_pods(
 ) -> usize {
     let mut due = Vec::new();
     for pod in pods {
-        // The limit applies here, because even a request that is never sent takes kilobytes.
+        // Apply the limit before creating the futures, because each one takes kilobytes even if its request is never
+        // sent.
         if due.len() < MAX_SYNCED_PODS
             && pod.agent_image.is_some()
             && !pod.terminating

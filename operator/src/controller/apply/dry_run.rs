@@ -38,7 +38,8 @@ pub(super) async fn check(
     let Some(message) = refused(&api, live, template).await? else {
         return Ok(Admission::Admitted);
     };
-    // Old pods free their share of a quota. The API server checks it last, so all other checks have passed.
+    // An exhausted quota need not block the rollout, because old pods free their share when they end. The API server
+    // checks quotas last, so all other checks have passed.
     if is_quota_used_up(&message) {
         return Ok(Admission::Unknown(message));
     }

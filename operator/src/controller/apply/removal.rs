@@ -33,14 +33,16 @@ pub enum Removed {
     Agent(String),
     /// The workload is as its owner wrote it.
     Everything,
-    /// It is so on request, although the app's own settings lead away from these servers.
+    /// The workload is as its owner wrote it, because an annotation asks for that. But the app's own settings do not
+    /// lead to its data. The text names the servers that have the data.
     EverythingDespiteData(String),
 }
 
 /// Removal from one workload.
 pub struct Release<'a> {
     pub client: &'a Client,
-    /// Resource that has claimed the workload. Its UID is empty for one that has only kept its settings.
+    /// Resource that has claimed the workload. The UID is empty if the resource is gone, and the workload has only kept
+    /// its settings.
     pub identity: &'a ClusterRef,
     pub reference: &'a WorkloadRef,
     pub policy: Option<DeletionPolicy>,
@@ -130,7 +132,7 @@ impl Release<'_> {
                     ..PostParams::default()
                 };
                 match config_maps.create(&parameters, &kept.config_map).await {
-                    // Its name has a hash of its contents.
+                    // The name contains a hash of the contents, so an existing `ConfigMap` is the same.
                     Err(kube::Error::Api(status)) if status.is_already_exists() => {}
                     created => drop(created?),
                 }
@@ -144,7 +146,7 @@ impl Release<'_> {
     }
 }
 
-/// Stops at a file of a newer format, which this operator may misread.
+/// Fails if `boot.json` has a newer format, which this operator might misread.
 fn check_format(
     reference: &WorkloadRef,
     live: &LiveWorkload,

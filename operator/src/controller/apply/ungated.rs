@@ -24,9 +24,11 @@ const FIRST_EVICTIONS_TIMEOUT: Duration = Duration::from_secs(1);
 const LAST_EVICTIONS_TIMEOUT: Duration = Duration::from_secs(10);
 const EVICTION_RETRY: Duration = Duration::from_millis(100);
 
-/// Scales their `ReplicaSets` to zero, and returns the number of those. The rights for that are optional.
+/// Scales the `ReplicaSets` of the pods without the agent to zero, and returns how many it has scaled. If the operator
+/// lacks the optional rights for that, it only logs the refusal.
 ///
 /// # Errors
+///
 /// The API server does not answer, or a `ReplicaSet` has changed since it was read.
 pub async fn stop(
     client: &Client,
@@ -83,7 +85,8 @@ async fn scale_down(
     api.patch_scale(&set.name, &parameters.clone().dry_run(), &if_unchanged)
         .await?;
 
-    // Evictions come first, because kubelet does not shorten a grace period that has started.
+    // Evict before scaling down. Scaling down deletes the pods with their full grace period, and kubelet does not
+    // shorten a grace period that has started.
     let pods = Api::<Pod>::namespaced(client.clone(), &identity.namespace);
     let first = evict_all(&pods, set.pods.iter().map(|pod| pod.name.clone()).collect());
     if let Err(error) = within(FIRST_EVICTIONS_TIMEOUT, first).await {
@@ -113,8 +116,10 @@ async fn within(
     }
 }
 
-/// Evicts the pods that the `ReplicaSet` has left, such as the replacements of the first ones. Kubelet begins the grace
-/// period of a pod only after it has started that pod, so an eviction still shortens it.
+/// Evicts the remaining pods of the `ReplicaSet`, such as those that have replaced the first evicted ones.
+///
+/// Scaling down has deleted these pods already. But kubelet begins a pod's grace period only after it has started the
+/// pod, so an eviction still shortens the period of such a new pod.
 async fn evict_rest(
     sets: &Api<ReplicaSet>,
     pods: &Api<Pod>,

@@ -92,7 +92,8 @@ impl Write<'_> {
 
         let live = if is_up_to_date {
             tracing::debug!(workload = %reference, "leaves the workload alone: it is up to date");
-            // The write has already published this Event. Each repetition would be another request.
+            // The reconciliation that wrote the workload has already published the Event for this notice. Publishing it
+            // again would cost a request in each reconciliation.
             notes.retain(|notice| *notice != WorkloadNotice::ImageNodeOptions);
             before.clone()
         } else {

@@ -44,7 +44,10 @@ pub async fn read(
     Ok(all)
 }
 
-/// The status of a workload does not count terminating pods. Those get requests only while the workload is down.
+/// Returns whether it is worth listing the workload's pods that lack the injected fields.
+///
+/// The status of a workload does not count terminating pods. Those get requests only while no other pod is ready, so a
+/// workload that is down is checked too.
 fn may_have_ungated_pods(live: &LiveWorkload, kind: WorkloadKind) -> bool {
     !live.is_injected() || !live.is_observed() || live.is_rolling(kind) || live.is_down(kind)
 }
@@ -93,7 +96,7 @@ async fn list(
 
 fn with_pods(object: &impl Resource, revision: ObservedRevision, pods: &[Pod]) -> UngatedRevision {
     let uid = object.uid().unwrap_or_default();
-    // The pods of a deleted workload can have the same hash.
+    // Check the owner too, because pods of a deleted workload can have the same revision hash.
     let belongs = |pod: &&Pod| {
         let mut owners = pod.owner_references().iter();
         cabloy_plan::revision(pod) == revision.hash

@@ -38,7 +38,8 @@ struct ReportedCounts {
 }
 
 impl ReportedCounts {
-    /// Returns the counts that may be older than `since`. Only the last run has a time that shows otherwise.
+    /// Returns the counts to treat as already reported, for a schedule that appears for the first time. Counts have no
+    /// times, so all may be older than `since`. Only a failed last run whose tick is at or after `since` counts as new.
     fn before(schedule: &ScheduleStatus, since: Timestamp) -> Self {
         let mut counts = Self::of(schedule);
         let tick = schedule.last_tick.as_deref().map(str::parse::<Timestamp>);

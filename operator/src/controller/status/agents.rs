@@ -279,7 +279,8 @@ fn startups(observed: &ObservedState) -> BTreeMap<String, agent_status::StartupS
     for task in answers(observed).flat_map(|(_, status)| &status.startups) {
         let is_done_elsewhere = task.delegated && task.state == StartupState::Done;
         if task.revision.is_empty() || is_done_elsewhere {
-            // This state is the pod's own, and says nothing about other pods.
+            // This state holds only for the pod that reports it, so do not merge it with the states of other pods of
+            // the revision.
             add(task);
         } else {
             let known = revisions

@@ -28,7 +28,8 @@ pub(super) fn update(
 
     for (reference, live) in &observed.workloads {
         let Some(live) = live else { continue };
-        // Nothing runs the new revision yet. With pods, the record shares a write with the progress of the rollout.
+        // A workload without replicas does not run its new revision yet. Record the deploy when it has pods, because
+        // the status is then written for the rollout anyway.
         if live.replicas(reference.kind) == 0 {
             continue;
         }

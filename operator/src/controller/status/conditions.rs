@@ -88,7 +88,8 @@ pub(super) fn condition(
             .filter(|finding| finding.kind().condition() == type_)
     };
     let worst = matching().min_by_key(|finding| Reverse(finding.kind().severity()));
-    // A hint is no evidence that all else is well.
+    // A condition with no finding, or only hints, is True only if something shows that all is well. Otherwise it is
+    // Unknown, as before any agent has answered.
     if worst.is_none_or(|worst| worst.kind().severity() == Severity::Hint)
         && let Some((reason, message)) = lack_of_evidence(type_, findings, observed)
     {
@@ -277,7 +278,8 @@ pub(super) fn replace_conditions(
             }
         })
         .collect();
-    // A type that this version never updates would keep its last status for good.
+    // Drop the conditions whose type this version does not know. It never updates them, so they would keep their last
+    // status forever.
     let is_known = |type_: &str| {
         ConditionType::ALL
             .iter()
@@ -308,14 +310,16 @@ pub(super) fn change(
         .flat_map(|before| &before.conditions)
         .find(|old| old.type_ == draft.type_);
     let is_same = old.is_some_and(|old| old.status == draft.status && old.reason == draft.reason);
-    // A rollout keeps its reason when one of its pods turns out to be broken.
+    // If a pod turns out to be broken during a rollout, the condition keeps its reason. The new fault needs an Event
+    // anyway.
     let had_fault = before.is_some_and(|before| has_pod_fault(&before.problems, &draft.reason));
     let has_new_fault = draft.has_pod_fault && !had_fault;
     if is_same && !has_new_fault {
         return None;
     }
     let severity = match draft.kind {
-        // `events` reports each schedule and task separately, and `build` the start of each move.
+        // These have Events of their own: `events` reports each schedule and task, and the notices of the moves report
+        // each start.
         Some(
             ProblemKind::MovingData
             | ProblemKind::TickFailed
@@ -325,7 +329,7 @@ pub(super) fn change(
             | ProblemKind::SchedulePaused
             | ProblemKind::StartupFailed,
         ) => return None,
-        // Nothing has stopped in a new resource. The Event of `Ready` has this message too.
+        // A new resource has no pod yet, which is no reason for a warning. The Event of `Ready` has this message too.
         Some(ProblemKind::NoPod) if before.is_none() => return None,
         Some(_) if draft.has_pod_fault => Severity::Warning,
         Some(kind) => kind.severity(),
@@ -333,7 +337,8 @@ pub(super) fn change(
         None if draft.type_ == "Ready" && draft.status == ConditionStatus::True => Severity::Hint,
         None => return None,
     };
-    // `Ready` repeats the message of a warning, which has an Event of its own.
+    // The message of a True `Ready` may repeat a warning, which has an Event of its own. So use a fixed text for
+    // `Ready`.
     let message = match draft.kind {
         Some(_) => draft.note.clone(),
         None => "all pods are ready".to_owned(),

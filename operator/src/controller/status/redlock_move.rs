@@ -49,7 +49,8 @@ pub(super) fn redlock_move(observed: &ObservedState) -> Option<RedlockMoveStatus
     })
 }
 
-/// Returns the move that waits for the test of its edit. Scripts keep the old masters while the status has a move.
+/// Returns the move of the election that waits for the test of its edit. The status shows it already, because users'
+/// scripts keep the old masters running only while the status has a move.
 pub(super) fn held(edit: &RedisEdit, observed: &ObservedState) -> Option<RedlockMoveStatus> {
     let from: Vec<_> = addresses(observed.agent_file.as_ref()?.election.sets.last()?).collect();
     let to = edit.held_masters.clone();
@@ -61,7 +62,8 @@ pub(super) fn held(edit: &RedisEdit, observed: &ObservedState) -> Option<Redlock
     has_new_master.then_some(RedlockMoveStatus { from, to, message })
 }
 
-/// Returns the move that this reconciliation has just written. `observed` still has the file before it.
+/// Returns the move of the election that this reconciliation has just written. [`redlock_move`] cannot see it yet,
+/// because `observed` has the file from before that write.
 pub(super) fn just_started(
     validated: &ValidatedCluster,
     observed: &ObservedState,

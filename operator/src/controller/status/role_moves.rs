@@ -100,7 +100,8 @@ fn report(
         (ProblemKind::DataNotMoved, message.into())
     } else if let Some(error) = error {
         let mut message = explain(error, &details, validated, role_move, observed);
-        // The user may have left that server because it is too small for the copy.
+        // In a chain of edits from A to B to C, the copy from A may fail because B is too small, which may be why the
+        // user has left B. So offer to skip B.
         if let Some(next) = all
             .iter()
             .find(|next| next.role == *role && next.from.server() == to)
@@ -133,7 +134,8 @@ fn report(
         }
         (ProblemKind::MovingData, message)
     };
-    // For such keys, the agent's number of those that are left is no number of jobs.
+    // If only keys that belong to no job are left, the agent's `left` counts those keys. The status must not show them
+    // as jobs.
     let has_only_other_keys = error.is_some() && details.doubt == Some(Doubt::OtherKeys);
     let left = progress.map(|progress| {
         if has_only_other_keys {
@@ -188,7 +190,8 @@ fn explain(
     } else {
         "list each of its Deployments in workloads, or revert the edit".to_owned()
     };
-    // Agents search for workers only after the rollout, and a generic app may keep its old server.
+    // Do not advise a confirmation during the rollout of a generic app. Its workers may stay on the old server, and
+    // agents search for workers only after the rollout.
     let may_keep_workers = role_move.rolling
         && validated.app.framework == Framework::Generic
         && matches!(role_move.data, MovedData::Jobs { .. });

@@ -88,7 +88,8 @@ pub(super) fn update(
             report,
             stored: stored.and_then(ScheduleStatus::stored),
         };
-        // The app keeps running its own schedules, so any stored state may be outdated.
+        // Native schedules keep running without a leader, because the app runs them itself. So the stored state may be
+        // outdated, and is no evidence.
         if observed.leader.is_none() && is_native(name) {
             evidence.stored = None;
         }

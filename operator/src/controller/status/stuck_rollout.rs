@@ -12,8 +12,9 @@ use super::agents::is_outdated;
 /// Time after an edit in which a rollout normally removes the pods that do not work. It removes those first.
 const ROLLOUT_SECS: u64 = 120;
 
-/// Names one of `pods` that does not work and is not being replaced, with the command that ends it. `edited_at` is the
-/// ID of the move.
+/// Names one of `pods` that does not work and is not being replaced, with the command that ends it.
+///
+/// `edited_at` is the ID of the move or switchover, which is about the Unix time of its edit.
 pub(super) fn stuck_pod(
     pods: &[&AgentPod],
     edited_at: u64,
@@ -43,8 +44,8 @@ pub(super) fn stuck_pod(
     Some(message.suggesting("or end its old pods", remedy))
 }
 
-/// Returns the name of the pod's `ReplicaSet`, if it belongs to a Deployment. That would replace a deleted pod by an
-/// old one.
+/// Returns the name of the pod's `ReplicaSet`, if the pod belongs to a Deployment. Deleting such a pod does not help,
+/// because its `ReplicaSet` would create another pod of the old revision.
 fn replica_set(pod: &AgentPod, observed: &ObservedState) -> Option<String> {
     let revision = observed
         .revisions

@@ -125,7 +125,7 @@ fn problem(open: &Switchover, reports: &SwitchoverReports<'_>) -> Option<Message
     let without_keys = "to switch without its keys";
     match reports.delay()? {
         Delay::Retrying(_) => None,
-        // The next attempt removes this delay.
+        // The user has confirmed that keys may be skipped, so the next attempt removes this delay.
         Delay::Stuck(_) if reports.can_skip_keys() && open.skips_keys => None,
         Delay::Stuck(cause) if reports.can_skip_keys() => Some(waits(cause).suggesting(
             "remove the cause, or switch with all that can be copied",

@@ -220,7 +220,7 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
             message!["{reference}: {failure}", refusal_hint(failure), obstacle],
         ));
     }
-    // Until then, the counts are those of the earlier template too.
+    // Until the controller has seen the newest template, its count of updated pods refers to the earlier template.
     let updated = if live.is_observed() {
         progress.updated.min(wanted)
     } else {
@@ -244,7 +244,7 @@ fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
 /// Puts the fault of the newest pod that has one before the state of a rollout.
 fn with_fault(finding: Finding, live: &LiveWorkload, observed: &ObservedState) -> Finding {
     for pod in observed.pods_of(live) {
-        // `AppUnhealthy` quotes the fault of its own pod.
+        // Skip a pod with a problem of the app, because its `AppUnhealthy` finding already quotes the fault.
         if let Some(fault) = &pod.fault
             && observed.app_problem(pod).is_none()
         {
@@ -264,7 +264,7 @@ pub(super) fn recent_fault(findings: &[Finding], observed: &ObservedState) -> Op
         return None;
     }
     let serving = observed.pods.iter().filter(|pod| pod.was_ready);
-    // Another release may have removed the cause of an eviction.
+    // Show an eviction only while other pods run the same revision. A later release may have removed its cause.
     let replaced = observed.evicted_pods.iter().filter(|evicted| {
         observed
             .pods

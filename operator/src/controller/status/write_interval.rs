@@ -52,7 +52,7 @@ fn urgent_fields(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
         .iter()
         .map(|schedule| schedule.state.as_deref());
     (
-        // An overdue schedule has already waited for its grace period.
+        // Write a newly overdue schedule at once, because its grace period has already delayed the report.
         schedule_states.filter(|state| *state == overdue).count(),
         status.observed_generation,
         conditions,
@@ -67,7 +67,8 @@ fn urgent_fields(status: &CabloyClusterStatus) -> impl PartialEq + '_ {
     )
 }
 
-/// Returns `before` with the first runs that have started or succeeded in `after`, if there are many schedules.
+/// If there are many schedules, returns `before` with the new states of those whose first run has started or succeeded
+/// in `after`. These changes then count as mere ticks, and cause no early write of a large status.
 fn with_first_runs(
     before: &CabloyClusterStatus,
     after: &CabloyClusterStatus,
