@@ -87,13 +87,14 @@ impl Default for Settings {
     }
 }
 
-/// Reason why the objects could not be rendered. The variant's name is the reason of the Event.
+/// Reason why the objects could not be rendered. [`Self::reason`] gives the reason of the Event.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// A file cannot be written as JSON.
     #[error("a file cannot be written as JSON: {0}")]
     Render(#[from] serde_json::Error),
-    /// The agents' files do not fit into a `ConfigMap`, or a workload needs a key that would go.
+    /// The agents' files do not fit into a `ConfigMap`, or the edit would remove a key of a role's `ConfigMap` that a
+    /// workload reads.
     #[error(transparent)]
     Refused(ValidationError),
 }
@@ -130,12 +131,12 @@ pub enum WorkloadPlan {
 pub struct Prepared {
     /// `ConfigMaps` to write.
     pub config_maps: Vec<ConfigMap>,
-    /// Names of those that no pod mounts, so that the workloads do not depend on them.
+    /// Names of the `ConfigMaps` that no pod mounts. A failure to write one of them blocks no workload.
     pub unmounted: Vec<String>,
-    /// Names of the operator's `ConfigMaps` that are not used any more.
+    /// Names of the operator's `ConfigMaps` that seem to be unused.
     ///
-    /// A revision that the watch has not received yet may use a boot `ConfigMap`, and any workload that of a removed
-    /// role. So the operator checks again before it deletes one.
+    /// A revision that the watch has not received yet may still use a boot `ConfigMap`. And any workload in the
+    /// namespace may read the `ConfigMap` of a removed role. So the operator checks again before it deletes one.
     pub unneeded: Vec<String>,
     /// Warnings about the `ConfigMaps`.
     pub warnings: Vec<String>,
@@ -143,11 +144,11 @@ pub struct Prepared {
     pub workloads: Vec<(WorkloadRef, WorkloadPlan)>,
     /// Workloads that the resource no longer lists, or whose owner forbids the injected fields.
     pub released_workloads: Vec<WorkloadRef>,
-    /// Policy that the resource has written for them.
+    /// The resource's deletion policy, if it has one. It applies to the released workloads.
     pub deletion_policy: Option<DeletionPolicy>,
     /// Hash of the agents' files, if there are agents.
     pub agent_files_hash: Option<String>,
-    /// Hash of the file that only the leader needs.
+    /// Hash of `leader.json`, which has the state that changes while the app runs.
     pub leader_file_hash: Option<String>,
     /// Name of the Secret with the signing key, if there are agents.
     pub signing_secret: Option<String>,
@@ -266,8 +267,8 @@ pub fn build(
 
 /// Returns the boot `ConfigMap` of each workload, as it is after these plans.
 ///
-/// If one is unreadable, nothing shows that all workloads keep other settings than the resource has. Then this returns
-/// none.
+/// Returns an empty list if any of them is unreadable. The roles' `ConfigMaps` then get the resource's settings,
+/// because nothing shows that all workloads keep older ones.
 fn boots_after<'a>(
     workloads: &[(WorkloadRef, WorkloadPlan)],
     new_boots: &[ConfigMap],
@@ -312,8 +313,8 @@ fn released_workloads(validated: &ValidatedCluster, observed: &ObservedState) ->
         .collect()
 }
 
-/// Applies the requests to the agents' current files, because an invalid spec leaves those in force. Returns `None` if
-/// nothing changes.
+/// Applies the requests in the annotations to the agents' current files, which stay in force while the spec is invalid.
+/// Returns `None` if nothing changes.
 #[must_use]
 pub fn build_requests(
     identity: &ClusterRef,
@@ -395,7 +396,8 @@ fn agent_files_config_map(
 ) -> ConfigMap {
     let data = [(AGENT_FILE.into(), texts.0), (LEADER_FILE.into(), texts.1)];
     let mut map = config_map(identity, agent_config_map(&identity.name), data.into());
-    // Masters and receipts depend on the previous file. If it has changed since it was read, this write fails.
+    // The sets of masters and the receipts are derived from the previous file. With its resource version, this write
+    // fails if the file has changed since it was read.
     map.metadata
         .resource_version
         .clone_from(&observed.agent_file_version);

@@ -156,7 +156,7 @@ fn app_container<'a>(
     live: &'a LiveWorkload,
     notes: &mut Vec<WorkloadNotice>,
 ) -> Result<&'a str, Blocked> {
-    // If the agent is there already, the port may be declared for it.
+    // Check only before the first injection. Afterwards, the user may have declared the port on purpose, for the agent.
     let gets_agent = validated.agent.is_some() && !live.is_injected();
     if gets_agent && let Some(container) = containers::with_agent_port(live) {
         return Err(Blocked::PortConflict(container.to_owned()));

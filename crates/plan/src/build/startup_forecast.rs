@@ -142,7 +142,8 @@ fn next_revision(owner: &str, template: &Value, observed: &ObservedState) -> Obs
         emptied_list: None,
         hash: format!("next-of-{owner}"),
         number: last.map_or(0, |last| last.number) + 1,
-        // A young revision would stay out of the file until its build is known.
+        // Leave out the creation time. A revision that was just created would stay out of the file until its build is
+        // known, and so would be missing from the forecast.
         created: None,
         boot: text(&template["metadata"]["annotations"][BOOT_CONFIG_MAP]),
         containers: containers.collect(),

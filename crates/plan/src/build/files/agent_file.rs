@@ -44,7 +44,7 @@ use crate::{
     workload_revisions::{first_seen, is_newest, owner, position},
 };
 
-/// Minimum increase of the token that causes a write on its own. Each write reaches every pod.
+/// Minimum increase of the fencing token that causes a write of the file on its own. Each write reaches every pod.
 const TOKEN_STEP: u64 = 100;
 
 /// Builds the file from the resource and from what the agents have reported.
@@ -147,7 +147,7 @@ pub(crate) fn agent_file(
         observed,
     );
     request_times::record(&mut file, observed);
-    // A rerun has just changed the revision of its task.
+    // This must follow `settle_requests`, because a requested rerun changes the revision of its task.
     images::record(&mut file, validated, observed);
     task_inputs.record(&mut file, validated, observed);
     incidents::record(&mut file, validated, observed)?;
@@ -171,8 +171,8 @@ fn notifications(validated: &ValidatedCluster, settings: &Settings) -> Option<No
     })
 }
 
-/// Returns whether a startup task has been tried without success, and no pod serves. A worker that may not lead does
-/// not count, because visitors get no answer from it.
+/// Returns whether a startup task has been tried without success, and no pod serves. Workloads with `elect: false` do
+/// not count as serving, because such workers answer no visitors.
 fn has_no_ready_pod(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
     let has_unfinished_task = observed
         .reports

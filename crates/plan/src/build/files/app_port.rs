@@ -18,8 +18,9 @@ use crate::{
 
 /// Returns whether the manifests decide the port.
 ///
-/// They do not if agents call port 7002 of an existing revision, and no manifest has chosen that. Such an app may
-/// listen there, whatever its manifest says.
+/// They do not if the resource has `app.port`. Nor do they if the agents already call the default port 7002 in existing
+/// revisions, and no revision has a port from its manifest. Such an app may really listen on 7002, whatever its
+/// manifest says.
 pub(crate) fn follows_manifests(validated: &ValidatedCluster, observed: &ObservedState) -> bool {
     let keeps_port = observed.agent_file.as_ref().is_some_and(|file| {
         let mut revisions = file.revisions.values().peekable();
@@ -45,7 +46,8 @@ pub(crate) fn port(
         return None;
     }
 
-    // An unclear container may be a proxy, which would answer in place of the app.
+    // If it is unclear which container runs the app, do not take the port of the guessed one. It may be a proxy, which
+    // would answer in place of the app.
     if container.is_evident
         && let Some(port) = port_detection::of_container(app, container.manifest)
     {
@@ -133,7 +135,8 @@ pub fn undeclared_ports(
     validated.workloads.iter().filter_map(undeclared).collect()
 }
 
-/// Returns whether a container beside the app declares this port. It would get the calls while the app starts.
+/// Returns whether a container beside the app declares this port. If the agent used it as its fallback port, that
+/// container would get the calls while the app starts.
 pub(super) fn is_port_of_other_container(
     port: u16,
     validated: &ValidatedCluster,

@@ -1,8 +1,8 @@
 //! Keeps the prefixes under which a Vona app has stored its keys.
 //!
-//! The preload decides the prefix of a role with sentinels, and its releases have done that in two ways. Only a boot
-//! `ConfigMap` shows which one an app has used. So each new one inherits the answer from the one that the app works
-//! with.
+//! For a role with sentinels, the preload of releases up to 0.4.0 sets a fixed prefix, and later ones follow the app's
+//! configuration. An app must keep its prefix, or it would no longer find its keys. Only a boot `ConfigMap` shows which
+//! rule an app has used. So each new boot `ConfigMap` inherits the rule from the one that the app works with.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::{boot::Boot, former, observed::ObservedState, validate::ValidatedClus
 #[derive(Debug, Default)]
 pub(crate) struct FixedPrefixes {
     pub roles: BTreeSet<String>,
-    /// Boot `ConfigMap` that shows them. It must stay, also while no workload names it.
+    /// Boot `ConfigMap` from which the roles were inherited. It must not be deleted, even while no workload names it.
     pub source: Option<String>,
 }
 

@@ -45,7 +45,10 @@ pub(crate) fn needed_files(
         .collect()
 }
 
-/// A master that has never passed its test has no ledger. A mount for it would restart the pods after a revert.
+/// Returns the Secret files of all sets of masters.
+///
+/// Leaves out a master that was applied, but has never passed its test. It has no ledger, and mounting its Secret would
+/// restart the pods after a revert.
 fn files_of_masters(file: &AgentFile) -> Vec<String> {
     let has_worked = |master: &&RedisClient| {
         !file

@@ -89,7 +89,8 @@ fn gated_since(
         let name = workload.reference.to_string();
         let known = before.and_then(|file| file.operator_state.incidents.gated_since.get(&name));
         let since = match known {
-            // The file may be left from a resource that was deleted long ago.
+            // The stored time may come from an earlier resource that was deleted long ago, so count from the creation
+            // of this one at the earliest.
             Some(known) => created.max(*known),
             None if validated.identity.generation == 1 => created,
             // An edit may have added the workload or the task just now.
@@ -115,7 +116,7 @@ fn bypass(
     let Some((ready_at, first_pod)) = ready.clone().min() else {
         return Ok(None);
     };
-    // A release that ran before the resource asked for a migration was migrated in another way.
+    // Ignore a release from before the resource asked for a migration, because the user has migrated it in another way.
     if ready_at <= gated_since || gated_since.duration_since(ungated.created) > SAME_DEPLOY {
         return Ok(None);
     }
@@ -147,11 +148,13 @@ fn pending_migration<'a>(
     validated: &'a ValidatedCluster,
     observed: &ObservedState,
 ) -> serde_json::Result<Option<&'a str>> {
-    // The revision of a task can depend on the hash of the pods that run it.
+    // Prefer the injected revision with the same images, because the revision of a task can depend on the hash of the
+    // pods that run it.
     let injected = observed.revisions.iter().rfind(|revision| {
         revision.owner == ungated.owner && revision.containers == ungated.containers
     });
-    // A `revision` that the resource names applies only to the newest pods.
+    // Treat the release as the newest revision, because a `startups[].revision` in the resource applies only to the
+    // newest pods.
     let mut release = injected.unwrap_or(ungated).clone();
     let numbers = observed.revisions.iter().map(|revision| revision.number);
     release.number = numbers.max().unwrap_or_default();
@@ -228,7 +231,8 @@ fn lost_suspensions(
         problem: Problem {
             reason: ProblemKind::SuspensionLost,
             message,
-            // Receivers get one message for each path, and the next deploy may end another suspension.
+            // Receivers get only one message for each path. The time makes the path unique, so that the next deploy
+            // that ends a suspension sends a message too.
             path: Some(format!("at {:.0}", observed.at)),
         },
     })

@@ -36,8 +36,9 @@ pub(super) fn with_master_sets(
     master_sets::with_master_sets(wanted, masters, before, &agents, clock)
 }
 
-/// Returns the time that numbers new sets. Each installation is behind by its own amount. Otherwise two with one name
-/// would share an election if a tool applied both in the same second.
+/// Returns the time from which new sets of masters get their epoch: `now`, minus an offset that differs between
+/// installations. Without the offset, two installations with the same name would get the same epoch, and so share an
+/// election, if a tool applied both in the same second.
 pub(super) fn epoch_clock(installation: &Installation, now: Timestamp) -> Timestamp {
     let lag = i64::from_str_radix(&installation.id, 16).unwrap_or_default() % (1 << 24);
     Timestamp::from_second(now.as_second() - lag).unwrap_or(now)

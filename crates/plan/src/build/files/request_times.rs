@@ -1,5 +1,8 @@
-//! Records when a person has last acted on each schedule. While no agent leads, only the operator sees that. The next
-//! leader must not make up for a tick that a person has suspended or run, nor hide one that was due before a suspension.
+//! Records when a person has last suspended, resumed or run each schedule.
+//!
+//! While no agent leads, only the operator sees these requests. The next leader needs the time: it must not catch up on
+//! a tick that a person has suspended or has already run by hand, and it must still report a tick that was missed
+//! before a suspension.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +22,7 @@ pub(crate) fn record(file: &mut AgentFile, observed: &ObservedState) {
         let Some(before) = stored.get(&schedule.name) else {
             continue;
         };
-        // During a suspension, the time says when it has begun.
+        // A manual run during a suspension does not change the time, which must keep saying when the suspension began.
         let has_acted = schedule.suspend != before.suspend
             || (!schedule.suspend && has_new_run(before, schedule));
         schedule.requested_at = if has_acted {

@@ -30,14 +30,14 @@ pub(crate) struct RoleConfigMaps {
     pub maps: Vec<ConfigMap>,
     /// `client.json` of each role that agents read.
     pub agent_files: Vec<(String, String)>,
-    /// Names of those that no agent reads.
+    /// Names of the `ConfigMaps` that no agent reads.
     pub unmounted: Vec<String>,
-    /// Names of those whose role is removed, and that no workload of the resource needs.
+    /// Names of the `ConfigMaps` whose role is removed, and that no workload of the resource needs.
     pub unneeded: Vec<String>,
     pub warnings: Vec<String>,
 }
 
-/// Renders them. `boots` are the boot `ConfigMaps` that the workloads have after this step.
+/// Renders the `ConfigMaps` of all roles. `boots` are the boot `ConfigMaps` that the workloads have after this step.
 pub(crate) fn render(
     validated: &ValidatedCluster,
     observed: &ObservedState,
@@ -69,7 +69,8 @@ pub(crate) fn render(
         if is_listed {
             continue;
         }
-        // Without role `default`, nothing says where the data is now.
+        // A removed role uses the server of role `default`. Without that role its server is unknown, so keep the stored
+        // file.
         let file = match validated.role(DEFAULT_CONNECTION) {
             Some(default) => file_of_pods(validated, boots, role, default),
             None => stored,
@@ -83,9 +84,11 @@ pub(crate) fn render(
     Ok(rendered)
 }
 
-/// Checks that an edit takes no key from a workload, so that agents do not test it in vain.
+/// Checks that an edit removes no key that a workload reads from a role's `ConfigMap`. This runs before the test of the
+/// edit, so that agents do not test an edit that will be refused.
 ///
 /// # Errors
+///
 /// A listed workload needs a key that the edit would drop.
 pub fn check_named_keys(
     wanted: &ValidatedCluster,
@@ -141,9 +144,11 @@ fn dropped_key(workload: &WorkloadRef, name: &str, key: &str) -> ValidationError
     )
 }
 
-/// Returns the file of the resource, unless all workloads keep other settings, as with `onRedisChange: Manual`.
+/// Returns the content of a role's `ConfigMap`: the resource's settings, unless all workloads keep older ones, as with
+/// `onRedisChange: Manual`.
 ///
-/// One workload with the new settings is enough, because nothing would restart its pods later.
+/// As soon as one workload gets the new settings, the `ConfigMap` must have them too. Its pods restart now, and nothing
+/// would restart them again if the `ConfigMap` changed later.
 fn file_of_pods(
     validated: &ValidatedCluster,
     boots: &[Cow<'_, Boot>],

@@ -3,9 +3,10 @@
 //! A pod mounts a password under the name of its connection, such as `default/password`. After an edit to a server with
 //! its own Secret, that path has one password in old pods and another in new ones. An agent would then send a password
 //! to the wrong server. So shared files have the path that names the Secret itself, and each agent finds out where its
-//! pod has it.
+//! pod has mounted that Secret.
 //!
-//! A pod may mount a Secret only under the path of its connection. So that path stays wherever no pod can mistake it.
+//! Some pods have a Secret only under the path of its connection. So the files keep that path unless some pod has the
+//! Secret of another server there.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +49,8 @@ impl<'a> SecretNames<'a> {
         }
     }
 
-    /// Does the same for a master of an earlier edit. Only the pods that have it know which Secret its paths meant.
+    /// Works like [`Self::shared`], for a master from before an edit. The resource no longer says which Secrets its
+    /// paths stand for, so they come from the boot `ConfigMap` of a pod that still has this master.
     pub(super) fn former_master(&self, master: &RedisClient) -> RedisClient {
         let known = self
             .pods

@@ -26,7 +26,8 @@ pub(crate) fn workload_problems(observed: &ObservedState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for reference in &observed.claimed {
         if let Some(live) = observed.live(reference)
-            // Between two crashes or evictions, all pods are ready.
+            // A pod in a crash loop is ready between two crashes, and so is the replacement of an evicted pod. So also
+            // check for faults if the rollout is complete.
             && (!live.is_rolled_out(reference.kind) || has_faulty_pod(live, observed))
             && let Some(message) = cause(live, observed)
         {
@@ -46,7 +47,8 @@ fn has_faulty_pod(live: &LiveWorkload, observed: &ObservedState) -> bool {
 
 fn cause(live: &LiveWorkload, observed: &ObservedState) -> Option<Message> {
     let mut pods = observed.pods_of(live);
-    // In a long rollout, some pod always starts or waits for a node. These short waits must not add up.
+    // Ignore young pods that are not ready yet if their revision works in other pods. In a long rollout, some pod is
+    // always starting or waiting for a node, and together they would look like one lasting problem.
     let is_young = |pod: &AgentPod| observed.at.duration_since(pod.created) < PROGRESS_TIME;
     let working: BTreeSet<_> = pods
         .iter()

@@ -75,7 +75,8 @@ impl Target<'_> {
             "readOnlyRootFilesystem": true,
             "runAsNonRoot": true,
         });
-        // A policy must admit each container. OpenShift's `anyuid` allows no profile, and `restricted` requires one.
+        // Copy the profile of the app's container, which the cluster's policy is known to admit. No fixed value would
+        // do: OpenShift's `anyuid` allows no profile, and `restricted` requires one.
         if let Some(profile) = self.seccomp_profile {
             security["seccompProfile"] = profile.clone();
         }
@@ -117,7 +118,8 @@ impl Target<'_> {
         if self.workload.reference.kind == WorkloadKind::Deployment
             && let Some(env) = container["env"].as_array_mut()
         {
-            // Argo Rollouts can run the template of a Deployment at any time.
+            // An Argo Rollout may adopt the template of a Deployment at any time, and labels its pods with a hash of
+            // its own. So the agent of each Deployment gets that label too.
             env.push(field(
                 "CABLOY_ROLLOUT_HASH",
                 &format!("metadata.labels['{ROLLOUT_HASH}']"),

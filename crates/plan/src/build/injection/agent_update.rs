@@ -15,7 +15,8 @@ use crate::{
 
 /// Returns whether the workload gets the agent of this operator now.
 ///
-/// That adds a revision, and `kubectl rollout undo` goes back by one. So a deploy does not update the agent.
+/// An update adds a revision, and `kubectl rollout undo` goes back by only one revision. So a deploy does not update
+/// the agent, because an undo would then stay on the new release.
 pub(super) fn updates_agent_now(
     target: &Target<'_>,
     live: &LiveWorkload,
@@ -37,8 +38,8 @@ pub(super) fn updates_agent_now(
         return true;
     }
 
-    // A rollback often has no ready pod, and always with `Recreate`. A new revision would replace the pods that start.
-    // So only an agent that cannot start is a reason.
+    // During a rollback, a workload often has no ready pod, and always with `Recreate`. An update would replace the
+    // pods that are starting. So after a rollback, update only if the agent itself cannot start.
     let is_down = live.is_down(target.workload.reference.kind);
     is_down
         && (!is_rolled_back(live, observed)

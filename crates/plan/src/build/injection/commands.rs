@@ -20,7 +20,7 @@ const DEFAULT_FAILURE_THRESHOLD: i64 = 3;
 /// What the app's container gets for its commands.
 pub(super) struct Commands {
     pub file: CommandsFile,
-    /// Kubelet starts the liveness probe only after this one has succeeded.
+    /// Startup probe to add. Kubelet starts the liveness probe only after the startup probe has succeeded.
     pub startup_probe: Option<Value>,
 }
 
@@ -52,8 +52,11 @@ pub(super) fn plan(
     }))
 }
 
-/// Returns a probe that keeps the liveness probe of a container away until the migrations are done, if it needs one. The
-/// container keeps the time for its start that it had: `parameter` tells the agent about it.
+/// Returns a startup probe that delays the container's liveness probe until the migrations are done. Returns `None` if
+/// the container has no liveness probe, or has its own startup probe.
+///
+/// The query `parameter` passes the liveness probe's `initialDelaySeconds` to the agent, which grants the container
+/// that time after the migrations.
 pub(super) fn startup_probe(container: &Value, parameter: &str) -> Option<Value> {
     let liveness = &container["livenessProbe"];
     let delay = liveness["initialDelaySeconds"].as_i64().unwrap_or_default();
@@ -67,8 +70,8 @@ pub(super) fn startup_probe(container: &Value, parameter: &str) -> Option<Value>
     })
 }
 
-/// Returns the seconds after which a startup probe restarts the container, if one attempt at each task fits into them.
-/// The runner starts no later attempt that does not fit.
+/// Returns the seconds after which the user's startup probe restarts the container. Fails unless one attempt at each
+/// task fits into that time. The runner starts a further attempt only if it fits too.
 fn checked_time(probe: &Value, validated: &ValidatedCluster) -> Result<i64, Blocked> {
     let delay = probe["initialDelaySeconds"].as_i64().unwrap_or_default();
     let period = probe["periodSeconds"]
@@ -78,7 +81,7 @@ fn checked_time(probe: &Value, validated: &ValidatedCluster) -> Result<i64, Bloc
     let failures = probe["failureThreshold"]
         .as_i64()
         .unwrap_or(DEFAULT_FAILURE_THRESHOLD);
-    // The first probe comes at once.
+    // The first probe runs right after the delay, so there is one period fewer than failures.
     let seconds = delay + period * (failures - 1);
 
     let timeouts_ms: u64 = validated

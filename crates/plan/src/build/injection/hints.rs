@@ -44,7 +44,7 @@ pub(super) fn hints(
         }
     }
     if target.node_options().is_some() {
-        // A generic app gets the variable with its first command.
+        // A generic app has no preload, so it gets our `NODE_OPTIONS` only when the resource gets its first command.
         let gains_variable =
             !has_preload(validated.app.framework) && !has_node_options(live, target.container);
         let has_secret =
@@ -75,7 +75,9 @@ pub(super) fn hints(
     notes
 }
 
-/// Returns whether a further container may lose flags of a Secret. Only the app's container reports such a loss.
+/// Returns whether a further container takes variables from a Secret that the app's container does not have. Our
+/// `NODE_OPTIONS` may override flags in that Secret unnoticed, because only the app's container reports overridden
+/// flags.
 fn has_worker_with_own_secret(live: &LiveWorkload, app: &Value, fields: &InjectedFields) -> bool {
     let is_waiting = |other: &&Value| {
         let name = other["name"].as_str().unwrap_or_default();
@@ -89,7 +91,8 @@ fn has_worker_with_own_secret(live: &LiveWorkload, app: &Value, fields: &Injecte
         .any(|source| source["secretRef"].is_object() && !is_shared(source))
 }
 
-/// Returns what weakens the promise that old pods serve, and new code waits, until a migration has succeeded.
+/// Returns notices about exceptions to the rule that old pods serve, and new code waits, until a migration has
+/// succeeded.
 fn of_migrations(
     target: &Target<'_>,
     live: &LiveWorkload,

@@ -1,8 +1,8 @@
 //! Finds a pod that migrates, so that a restart by the operator can wait for it.
 //!
-//! A plain Deployment has one rollout for one commit. The operator adds a second one if the commit also edits the
-//! resource, and that stops the first new pod. MySQL does not roll back changes of tables, so a step that is cut off
-//! fails in each later pod.
+//! Without the operator, a deploy causes one rollout. If the same deploy also edits the resource, the operator adds a
+//! second rollout, which stops the first new pod, perhaps in the middle of its migration. MySQL does not roll back
+//! changes of tables, so an interrupted step then fails in each later pod.
 
 use cabloy_model::enums::{Framework, StartupRun};
 use cabloy_model::files::agent_config::Startup;
@@ -101,10 +101,10 @@ fn is_first_of_image(pod: &AgentPod, live: &LiveWorkload, observed: &ObservedSta
             .all(|other| other.containers != own.containers)
 }
 
-/// Returns whether a pod that starts may begin a migration.
+/// Returns whether a pod that is starting may begin a migration.
 ///
-/// It learns of a restart a second or more after its last report. A migration that begins meanwhile would get only the
-/// grace period.
+/// The restart must wait for such a pod too, because the pod learns of a restart a second or more after its last
+/// report. A migration that began meanwhile would be killed at the end of the grace period.
 fn may_begin(
     validated: &ValidatedCluster,
     pod: &AgentPod,
@@ -129,7 +129,8 @@ fn may_begin(
         return has_file_versions || has_revision_tasks(&validated.startups);
     }
 
-    // The pod has a former command, or lacks a new one and never gets ready. So only what it can do now is awaited.
+    // The edit changes or adds a command, which this pod does not have, so the pod may never become ready. Wait only
+    // for the migrations that it can start without that command.
     let is_done = |name: &str| {
         status
             .iter()

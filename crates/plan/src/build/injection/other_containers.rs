@@ -1,6 +1,7 @@
-//! Makes the further containers with the app's image wait for the migrations, as a worker beside a web server must.
+//! Makes the further containers with the app's image wait for the migrations, such as a worker beside a web server.
 //!
-//! They get nothing else. Their volume and folder have names of their own, because the boot volume marks the app.
+//! These containers get neither the preload nor the Redis configuration. They mount the boot `ConfigMap` through a
+//! volume of their own, because a mount of the boot volume identifies the app's container.
 
 use serde_json::Value;
 
@@ -12,7 +13,7 @@ use crate::workload::{LiveWorkload, has_name};
 /// A further container that waits.
 pub(super) struct WaitingContainer {
     pub name: String,
-    /// Keeps its liveness probe from ending the wait.
+    /// Startup probe that keeps the liveness probe from restarting the container while it waits.
     pub startup_probe: Option<Value>,
 }
 
@@ -24,7 +25,8 @@ pub(super) fn select(
 ) -> Vec<WaitingContainer> {
     let select = |container: &Value| {
         let name = container["name"].as_str()?;
-        // A user may set the images one after the other, and that must not add rollouts.
+        // A container that waits already keeps waiting, even with another image. A user may set the images of the
+        // containers one after the other, and changing the injected fields in between would add rollouts.
         let runs_app_code =
             container["image"] == app["image"] || stored.is_some_and(|fields| fields.holds(name));
         let has_own_flags =

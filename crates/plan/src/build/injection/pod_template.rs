@@ -119,7 +119,8 @@ impl Target<'_> {
             .filter_map(|schedule| schedule.takes_over.as_ref())
             .collect();
         let mut redis = spec.redis.clone().expand();
-        // `move` does not concern the app. So it is removed, and so is a role that has no other setting.
+        // `move` does not change how the app connects, so an edit of it must restart no pod. Remove the field, and also
+        // a role that has no other field.
         redis.roles.retain(|_, role| {
             let is_moved = role.data_move.take().is_some();
             !is_moved || *role != Role::default()
@@ -225,8 +226,8 @@ impl Target<'_> {
     /// Returns the variables of the app's container.
     fn variables(&self) -> Vec<Value> {
         let mut env = vec![json!({ "name": "CABLOY_BOOT_DIR", "value": BOOT_DIR })];
-        // Kubelet expands this with what `envFrom` has set, because it stands before our own value. A script then
-        // reports it to the agent, because the operator cannot see the flags in a Secret.
+        // This variable precedes our `NODE_OPTIONS`, so kubelet expands it to the `NODE_OPTIONS` that `envFrom` has
+        // set. A script then reports those flags to the agent, because the operator cannot read flags in a Secret.
         if self.validated.agent.is_some() && !self.scripts().is_empty() {
             env.push(json!({ "name": REPLACED_NODE_OPTIONS, "value": ENV_FROM_FLAGS }));
         }
@@ -306,7 +307,8 @@ impl Target<'_> {
         {
             app["startupProbe"] = probe.clone();
         }
-        // Also without a further container, because the volume tells the admission policy that a new one must wait.
+        // Add the volume even if no further container waits yet. It tells the admission policy that a container which a
+        // later deploy adds must wait for the migrations.
         if self
             .commands
             .as_ref()

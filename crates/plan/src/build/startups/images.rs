@@ -48,7 +48,8 @@ pub(crate) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observe
             continue;
         }
         let is_first_success = migrated(of_task, revision).is_empty();
-        // A rerun also marks its revision as finished, although that may have failed.
+        // A successful rerun also marks the plain revision as finished, although the plain revision may have failed on
+        // its build. So record a plain revision only if it is the first success.
         if !is_first_success && TaskRevision::parse(revision).rerun.is_none() {
             continue;
         }
@@ -59,13 +60,14 @@ pub(crate) fn record(file: &mut AgentFile, validated: &ValidatedCluster, observe
             && position.is_none()
             && let Some(known) = migrated(of_task, revision).first()
         {
-            // Nobody knows the build of a pod that is gone, so this rerun ends no warning.
+            // The pod that ran the rerun is gone, so its build is unknown. Record a build that is known already, so
+            // that this rerun clears no warning about another build.
             let known = (*known).to_owned();
             of_task.insert(revision.clone(), known);
             continue;
         }
 
-        // If the pod of the success is unknown, the oldest one stands for it, so a newer build still gets its warning.
+        // If it is unknown which pod ran the task, assume the oldest one, so that a newer build still gets its warning.
         let position = position.unwrap_or(0);
         let digest = builds[position].digest;
         of_task.insert(revision.clone(), digest.to_owned());
@@ -206,7 +208,8 @@ fn builds<'a>(
             && !listed.outdated
             && !listed.awaits_image
             && let Some((container, image)) = app_container(validated, observed, revision)
-            // A digest names one build, although nodes may know it under different IDs.
+            // Skip an image that is pinned by a digest. It is always the same build, although nodes may report
+            // different IDs for it.
             && !image.contains('@')
             && let Some(digest) = pod.image_digests.get(container)
         {

@@ -1,5 +1,7 @@
-//! Ties the agents' file to one resource. A resource that is deleted and created again may find the file of its
-//! predecessor, because a pod that still ends keeps it. Its database may be new, so no finished task carries over.
+//! Ties the agents' file to one resource.
+//!
+//! A resource that is deleted and created again may find the file of its predecessor, because the file stays while any
+//! pod is still terminating. The new resource may have a new database, so no finished task carries over.
 
 use std::borrow::Cow;
 

@@ -68,7 +68,8 @@ pub(crate) fn task_revisions(
     Ok((startups, awaits_image))
 }
 
-/// Returns the startup tasks, each migration with its key. A request for a rerun changes that later.
+/// Returns the startup tasks, each migration with its `block_key`: the stored one, or a new one. A request for a rerun
+/// changes the key in a later step.
 pub(crate) fn with_block_keys(
     validated: &ValidatedCluster,
     observed: &ObservedState,
@@ -88,7 +89,7 @@ pub(crate) fn with_block_keys(
 /// The revision of a task for some pods.
 enum Choice {
     Final(String),
-    /// It holds unless kubelet reports another build.
+    /// This revision applies unless kubelet reports that the pods run another build.
     IfSameBuild(String),
 }
 
@@ -106,7 +107,8 @@ fn task_revision(
         .and_then(|written| written.revision.as_ref())
         .filter(|_| is_newest(observed, revision));
 
-    // A pod has its commands from its start, so a new or edited one is for the revision that the edit brings.
+    // A pod gets its commands when it starts. If these pods lack the task's present command, the task is meant for the
+    // pods that the edit will create. These pods keep the revision of the task that they have, if any.
     if let Target::Command(command) = &task.target
         && let Some(own) = commands_of(observed, revision)
         && own.of_startup(&task.name) != Some(&command.argv)
@@ -122,7 +124,8 @@ fn task_revision(
         if has_served {
             return Ok(None);
         }
-        // They would run the former arguments, and that must not count for the edited task.
+        // These pods would run the command from before the edit, and that run must not count for the edited task. So
+        // they get the revision that the resource names only if it has finished already.
         if own.of_startup(&task.name).is_some() {
             named = named.filter(|named| is_finished(observed, &task.name, named));
         }
@@ -145,8 +148,10 @@ fn task_revision(
     ))
 }
 
-/// Returns a hash of the app's image, and of the task as the pods of a revision would run it. It covers the resource and
-/// the `build` only if the ledger may have the task of another one. So the pods of a new tag need not wait for their build.
+/// Returns a hash of the app's image, and of the task as the pods of a revision would run it.
+///
+/// The hash also covers the resource's UID, or the `build`, but only if the ledger may have a record of the same task
+/// from an earlier resource or another build. So the pods of a new tag need not wait until kubelet reports their build.
 fn new_task_revision(
     validated: &ValidatedCluster,
     observed: &ObservedState,

@@ -1,8 +1,8 @@
 //! Remembers which image, build and target each revision of a startup task runs.
 //!
-//! The name of a revision is a hash that covers settings such as `timeout` too, and the ledger has records under these
-//! names. Without this memory, an edit of a setting would repeat the migration of each release, and that of an older
-//! release fails on the newer database.
+//! The name of a revision is a hash that also covers settings such as `timeout`, and the ledger has its records under
+//! these names. Without this memory, an edit of such a setting would give each release a new name, and so repeat its
+//! migration. The migration of an older release would then fail on the newer database.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,13 +33,13 @@ pub(in crate::build) struct TaskInputs {
     builds: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
 }
 
-/// What the known revisions of a task have in common with some pods.
+/// How the known revisions of a task match the pods for which [`TaskInputs::find`] chooses a revision.
 pub(super) enum Known<'a> {
-    /// This revision has their target and their build, as far as anybody can tell.
+    /// This revision has the pods' target and build, as far as the build is known.
     SameBuild(&'a str),
-    /// This revision has their target and their tag. Their build is not known yet.
+    /// This revision has the pods' target and image tag. The pods' build is not known yet.
     SameTag(&'a str),
-    /// The revisions with their target and their tag stand for other builds.
+    /// All revisions with the pods' target and image tag belong to other builds. `own` is the pods' build.
     OnlyOtherBuilds {
         own: &'a str,
     },
@@ -47,7 +47,8 @@ pub(super) enum Known<'a> {
 }
 
 impl TaskInputs {
-    /// Reads the current file. A stored one may have no digests or other ones, but it describes its revisions.
+    /// Reads the inputs from the current file. A file of an earlier release may lack the digests, or have them in
+    /// another form, so they are completed from the revisions that the file describes.
     pub(in crate::build) fn read(validated: &ValidatedCluster, observed: &ObservedState) -> Self {
         let Some(file) = &observed.agent_file else {
             return Self::default();
@@ -141,7 +142,8 @@ impl TaskInputs {
             return Known::Nothing;
         };
 
-        // A pod that pulls another build outside a rollout starts no task: `startup_images` warns of it.
+        // Once the file has settled on a revision for these pods, keep it. A pod that pulls another build outside a
+        // rollout starts no task, and `images::changed_images` warns of it.
         let entry = file.and_then(|file| file.revisions.get(&revision.hash));
         let is_settled =
             described(revision) == Some(first) && entry.is_some_and(|entry| !entry.awaits_image);
@@ -160,7 +162,8 @@ impl TaskInputs {
             }
         };
 
-        // An edit, such as a longer timeout of a route, may be the repair of a failure.
+        // If the revision has failed, an edit such as a longer timeout may be the user's fix. So let the edited task
+        // run under a new revision.
         if is_edited(observed, task) && has_failed(observed, &task.name, known) {
             Known::Nothing
         } else {
@@ -248,7 +251,7 @@ fn digest(
         }
         other => json!(other),
     };
-    // The empty text is part of the stored digests.
+    // The stored digests were computed with this empty text, so removing it would change all of them.
     hex(&[json!([image, "", target]).to_string().as_bytes()], 12)
 }
 
