@@ -67,7 +67,8 @@ pub(crate) async fn send_heartbeats(
     if let Some(loaded) = pod.loaded()
         && let Some(guard) = &loaded.file.guard
     {
-        // The last heartbeat may be dated a minute ahead. This one ends that time.
+        // The previous heartbeat may be dated up to a minute ahead. Send one with the present time, so that the leader
+        // does not count this pod as running for that long.
         let last = Announcement {
             is_starting: false,
             is_steady: false,
@@ -108,7 +109,8 @@ fn announcement(pod: &Pod, loaded: &LoadedConfig, guard: &GuardConfig) -> Announ
     }
 }
 
-/// Returns `None` if the app takes ticks without saying which schedules it has.
+/// Returns the release to list for this pod. Returns `None` if the pod is ready and takes ticks, but no process has
+/// reported its schedules.
 fn release(pod: &Pod, loaded: &LoadedConfig) -> Option<Release> {
     let is_healthy = pod.app.borrow().healthy;
     let is_ready = pod.is_ready() && !*pod.draining.borrow();

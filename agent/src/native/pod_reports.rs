@@ -31,7 +31,7 @@ const MAX_NAMED: usize = 5;
 /// Time for which restored schedules are reported.
 const RESTORE_SHOWN_FOR: SignedDuration = SignedDuration::from_mins(1);
 
-/// Who has lost a schedule.
+/// Cause of the loss of a schedule.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum LossCause {
     Redis,

@@ -216,7 +216,8 @@ pub(super) struct ResultWatch {
     saved: SavedResults,
     other_servers: OtherServers,
     began: Instant,
-    /// The same time by the clock of Redis. No other leader has seen a request that was accepted after it.
+    /// Start of the term, like `began`, but by the clock of Redis. No earlier leader can have seen a request that was
+    /// accepted after this time.
     first_poll: Timestamp,
 }
 

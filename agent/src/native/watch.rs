@@ -44,10 +44,10 @@ const INTERVAL_PER_SCHEDULE: Duration = Duration::from_millis(1);
 /// Maximum interval between polls.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Time after a tick for which `next` still names it exactly.
+/// Time after a tick during which [`next_tick`] reports it unchanged. The next poll usually comes within this time.
 const USUAL_POLL_AGE: SignedDuration = SignedDuration::from_secs(5);
 
-/// Age from which on a poll is no evidence that ticks run.
+/// Maximum age of a poll that [`next_tick`] makes up for. An older poll is no evidence that ticks still run.
 const MAX_POLL_AGE: Duration = Duration::from_mins(5);
 
 /// Delay after a poll has found more than fits into memory. Each such poll reads up to the limit.
@@ -75,8 +75,11 @@ impl WatchOutput {
     }
 }
 
-/// Readers call a schedule overdue if its `next` tick is long past. But a tick that has passed since the last poll has
-/// probably run, so the `age` of that poll does not count as a delay. The next poll shows a tick that really waits.
+/// Returns the `next` tick to report, given the `age` of the poll that has read it.
+///
+/// Readers of the status call a schedule overdue if its next tick is long past. But a tick that has passed since the
+/// last poll has probably run. So this moves the tick forward by the age of the poll. If the tick really waits, the
+/// next poll shows that.
 fn next_tick(next: Timestamp, age: Duration, now: Timestamp) -> Timestamp {
     if now.duration_since(next) < USUAL_POLL_AGE {
         return next;
@@ -166,7 +169,8 @@ impl ScheduleWatch {
         let connection = &mut client.connection;
         let keys = Keys::new(config, file.app.framework);
 
-        // Two leaders would overwrite each other's state, and end each other's terms.
+        // If two installations use the same queues, only the older one watches them. Their two leaders would otherwise
+        // overwrite each other's state, and end each other's terms with their fencing tokens.
         let owners = Owners::read(connection, &keys.root(), file).await?;
         if let Some(other) = owners.active().find(|other| owners.is_older(other)) {
             return Err(QueueError::Shared(other.to_string()));
@@ -225,7 +229,8 @@ impl ScheduleWatch {
         };
         let results = results::watch(&mut session.results, connection, &context, round);
         let results = Box::pin(results).await?;
-        // Neither the end of an old pod nor an event on the other server of a move would end the wait.
+        // Wait for events only outside a rollout and a move. The end of an old pod, and an event on the other server of
+        // a move, add nothing to the streams that would end the wait.
         if !status.rolling && context.move_start.is_none() {
             session
                 .events
@@ -233,7 +238,7 @@ impl ScheduleWatch {
         }
 
         let mut problems = results.problems;
-        // Otherwise the duty for the queues reports this, because it also works without the guard.
+        // If the queues are watched, their duty reports these problems, because it also runs without the guard.
         if file.queues.is_none() {
             problems.extend(takeovers::problems(&file.schedules, snapshot.queues.keys()));
         }

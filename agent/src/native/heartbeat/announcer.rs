@@ -1,7 +1,8 @@
 //! Writes the heartbeat of a pod, and does so less and less often while the pod stays the same.
 //!
-//! A heartbeat is dated as late as the next one is due, so that any leader counts the pod as running meanwhile. A pod
-//! that changes, starts or is about to end writes each second. One script carries all that the leader needs of a pod.
+//! A heartbeat is dated ahead, to about the time of the next one, so that any leader counts the pod as running until
+//! then. A pod that changes, starts or is about to end writes a heartbeat each second. One call of a script stores all
+//! that the leader needs to know of a pod.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
@@ -23,7 +24,8 @@ use crate::redis::dial::Connection;
 /// Longest interval between two heartbeats. A pod that is killed counts as running for that much longer.
 const MAX_INTERVAL: Duration = Duration::from_mins(1);
 
-/// The same while releases have different timetables. If the newest one ends, the others must notice that soon.
+/// Longest interval while releases have different timetables for a schedule. If the pods of the newest release end, the
+/// other pods must notice that soon, from the reply to a heartbeat.
 const MAX_INTERVAL_IN_CONFLICT: Duration = Duration::from_secs(10);
 
 /// Time to remember a pod after its last heartbeat, in milliseconds.
@@ -37,7 +39,8 @@ static SCRIPT: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("ann
 /// What a heartbeat says of its pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Announcement {
-    /// Whether the app may be running its startups. Until 0.9: otherwise an agent of 0.7.0 removes their flags.
+    /// Whether the app may be running its startups. Until 0.9: without this, an agent of 0.7.0 would remove the flags
+    /// of those startups.
     pub is_starting: bool,
     /// Whether the pod is expected to stay as it is.
     pub is_steady: bool,
@@ -45,8 +48,8 @@ pub(super) struct Announcement {
     pub report: String,
     /// Queues that the app's processes have opened.
     pub queues: BTreeSet<String>,
-    /// Whether the preload protects the schedules in a rollout. `None` while that is unknown. Until 0.9: otherwise a
-    /// leader of 0.7.0 restores schedules too.
+    /// Whether the preload protects the schedules in a rollout. `None` while that is unknown. Until 0.9: without this,
+    /// a leader of 0.7.0 would restore schedules as well as the preload.
     pub protects_schedules: Option<bool>,
     pub release: Option<Release>,
 }
@@ -54,9 +57,10 @@ pub(super) struct Announcement {
 /// Reply to a heartbeat.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Reply {
-    /// Time of the last change of the releases. One may have come and gone since the last heartbeat.
+    /// Time of the last change of the list of releases. It also reveals a release that has come and gone between two
+    /// heartbeats.
     pub releases_changed_at: i64,
-    /// Whether they have different timetables.
+    /// Whether two releases have different timetables for a schedule.
     has_conflict: bool,
     /// Length of the leader's list of queues.
     pub listed_queues: usize,
@@ -108,7 +112,8 @@ impl Announcer {
         guard: &GuardConfig,
         announcement: Announcement,
     ) -> Result<Reply, RoleError> {
-        // A server that has closed the connection may have lost its data.
+        // Forget the last heartbeat, and so write a full one, if the files have changed or the connection is closed. A
+        // server that has closed the connection may have lost its data.
         self.last
             .take_if(|last| !Arc::ptr_eq(&last.loaded, loaded) || !last.connection.is_open());
         if let Some(last) = &self.last
@@ -130,7 +135,8 @@ impl Announcer {
         });
         let registered_before = last.as_ref().map_or(0, |last| last.reply.registered_queues);
 
-        // A check of the connection would double the commands of a steady pod. The write itself fails on a replica.
+        // A steady pod reuses its connection without a check, which would double its commands. If the server has become
+        // a replica, the write itself fails.
         let mut client = match last {
             Some(last) if announcement.is_steady => {
                 RoleClient::with_connection(loaded, &guard.role, last.connection)?
@@ -146,7 +152,8 @@ impl Announcer {
             is_repeated: unchanged_interval.is_some(),
         };
         let reply = heartbeat.write(&mut client, pod, loaded, guard).await?;
-        // The registry shrinks only if Redis loses it. But a leader's scan may have filled it again since.
+        // The registry shrinks only if Redis has lost it. A leader's scan may have refilled it to the same size since,
+        // so it also counts as lost if it lacked the queue that this heartbeat sent as a sample.
         let has_lost_registry =
             reply.registered_queues < registered_before || (!registers && reply.added_queues > 0);
 
@@ -168,7 +175,8 @@ impl Announcer {
     }
 }
 
-/// `unchanged` is the interval after the last heartbeat, if that one said the same.
+/// Returns the time until the next heartbeat, which doubles while a steady pod has nothing new. `unchanged` is the
+/// previous interval, or `None` if the announcement has changed.
 fn next_interval(unchanged: Option<Duration>, announcement: &Announcement) -> Duration {
     match unchanged {
         Some(interval) if announcement.is_steady => (2 * interval).min(MAX_INTERVAL),

@@ -25,9 +25,9 @@ const SERIAL_FOR: SignedDuration = SignedDuration::from_mins(10);
 pub(super) struct Conditions {
     /// Last time at which the app had locked the whole queue for one job.
     locked_at: Option<Timestamp>,
-    /// Jobs that are next while no worker is seen, and the time since which they are.
+    /// While jobs wait and no worker is seen: the IDs of the next jobs, and the time since which they have been next.
     unattended: Option<(String, Timestamp)>,
-    /// Time since which the last job has always been a failure.
+    /// Time since which jobs have failed without a success in between.
     failing_since: Option<Timestamp>,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Queue {
     pub name: String,
     pub conditions: Conditions,
     pub counted: Counted,
-    /// Number of failed jobs that the leader leaves.
+    /// Number of failed jobs that the leader keeps when it removes old ones.
     pub kept_failures: Option<u32>,
 }
 
@@ -48,7 +48,7 @@ impl Queue {
         if counts.paused {
             0
         } else if counts.limit == Some(QueueLimit::RateLimit) {
-            // One worker must stay for the next period.
+            // Count at least one job, so that an autoscaler keeps a worker for the next period of the rate limit.
             counts.active.max(1)
         } else if let Some(concurrency) = self.counted.concurrency {
             counts.active.max(concurrency)

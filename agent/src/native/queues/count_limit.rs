@@ -24,7 +24,7 @@ static URGENCY: LazyLock<Script> = LazyLock::new(|| Script::new(include_str!("ur
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Coverage {
     All,
-    /// The others have no backlog.
+    /// The count has all busy queues. Those that it leaves out have no backlog.
     Busy,
     Part,
 }

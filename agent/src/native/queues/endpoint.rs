@@ -31,7 +31,7 @@ pub(crate) struct Counts {
     coverage: Coverage,
     is_moving: bool,
     queues: Vec<QueueCounts>,
-    /// Names of the app's queues, if one in the request is none of them.
+    /// Names of all the app's queues, for the error message if the request names an unknown queue.
     known: Option<BTreeSet<String>>,
     keyspace: Option<Keyspace>,
 }
@@ -52,7 +52,7 @@ type SharedCount = OnceCell<(Instant, Result<Arc<Snapshot>, CountError>)>;
 pub(crate) struct QueueCache {
     /// By the name of the queue. `None` stands for all queues.
     counts: Mutex<BTreeMap<Option<String>, Arc<SharedCount>>>,
-    /// The leader's own counts share them.
+    /// Summaries of the queues' events. The leader's periodic counts use the same ones.
     pub(super) event_summaries: Arc<EventSummaries>,
 }
 
@@ -110,7 +110,8 @@ impl QueueCache {
         let shared = {
             let mut cache = self.counts.lock();
             cache.retain(|name, count| match count.get() {
-                // A queue may appear at any time, and a client can send any number of unknown names.
+                // Do not cache that a name is unknown. The queue may appear at any time, and a client could fill the
+                // cache with any number of unknown names.
                 Some((_, Ok(snapshot))) if name.is_some() && snapshot.queues.is_empty() => false,
                 Some((counted_at, _)) => counted_at.elapsed() < CACHE_TTL,
                 None => Arc::strong_count(count) > 1,

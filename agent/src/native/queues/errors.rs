@@ -27,7 +27,7 @@ static SCRIPT: LazyLock<Script> = LazyLock::new(|| {
     ))
 });
 
-/// Failed job. Its texts have not passed the filter, so they stay in this module.
+/// Failed job. Its texts have not passed the filter for secrets, so they stay in this module.
 pub(super) struct Failure {
     pub id: String,
     /// Time in milliseconds.

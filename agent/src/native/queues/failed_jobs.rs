@@ -3,7 +3,8 @@
 //! A queue may have very many failed jobs. Without a pattern, the cost does not depend on their number: a page and a
 //! sample are read by rank. A pattern needs the error of each job.
 //!
-//! A request covers the jobs up to the newest listed one. So a list first fixes that time, and counts no later job.
+//! A request to retry or remove the listed jobs covers all jobs up to the time of the newest one. So a list first fixes
+//! that time, and counts no later job: its total is then the number of jobs that the request would cover.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -45,7 +46,7 @@ struct Selection {
     /// First jobs after the cursor. One more than a page shows that another page follows.
     page: Vec<Entry>,
     sample: Vec<ForeignText>,
-    /// The sample has one in 2 to the power of this many matches.
+    /// How often the sample was halved. It has one of every `2^halvings` matches.
     halvings: u32,
     is_partial: bool,
 }
@@ -146,7 +147,7 @@ async fn read_page(
     let jobs = read_jobs(store, places, MAX_LISTED_STACK).await?;
     let newest = selection.page.first().map(|entry| entry.0.0);
     let mut jobs: Vec<_> = jobs.into_iter().filter_map(Job::into_failed).collect();
-    // A job may have been retried, and failed again.
+    // Drop a job that was retried and has failed again since its ID was read. It is now newer than this page.
     jobs.retain(|job| Some(job.failure.at.as_millisecond()) <= newest);
     Ok(FailedJobs {
         total: selection.total,
@@ -274,7 +275,8 @@ async fn select_all(
     Ok(selection)
 }
 
-/// Returns the numbers of the queues whose newest job is behind those of enough other queues to fill the page.
+/// Returns the numbers of the queues that cannot have a job on this page, because enough other queues have a newer job
+/// to fill it.
 fn on_later_pages(sets: &[FailedSet], after: Option<Cursor>) -> BTreeSet<usize> {
     // If a queue has jobs on earlier pages, the time of its next one is unknown.
     let mut unlisted: Vec<_> = sets
@@ -362,7 +364,8 @@ impl Search<'_> {
             let mut selection = self.selection.lock();
             let mut older = Vec::new();
             for failure in batch {
-                // A request covers a whole millisecond, so a search ends only between two.
+                // A request to retry or remove jobs covers whole milliseconds. So a search that runs out of time still
+                // finishes the jobs of the current millisecond.
                 is_cut = is_late && last_at != Some(failure.at);
                 if is_cut {
                     selection.is_partial = true;

@@ -121,7 +121,7 @@ fn without_envelope(stored: JobData, framework: Framework) -> JobData {
         }
     }
     match value {
-        // The cut may hide the name of the queue.
+        // If the text is cut, the field `queueName`, which identifies the envelope, may be in the missing part.
         Some(value) if is_envelope || stored.data_is_cut => value,
         None if is_envelope && !stored.data_is_cut => JobData::default(),
         _ => stored,

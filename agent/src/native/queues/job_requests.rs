@@ -56,18 +56,20 @@ struct Pass {
     handled: u64,
     /// Selected jobs that a flow or a schedule needs.
     skipped: u64,
-    /// Jobs that stay for any reason. They are the queue's oldest ones, so the next batch begins after them.
+    /// Number of jobs that the pass has read and left in the set, for any reason. They are now the oldest jobs of the
+    /// set, so the next batch begins at this rank.
     passed: u64,
     is_finished: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// It waits for its time, for its queue, or for the end of a move.
+    /// The request waits for its time, for the search to find its queue, or for the end of a move.
     Waiting,
     /// The last round has left jobs for the next one.
     Running,
-    /// It is not repeated: if Redis returns from an older snapshot, its jobs show as failed again, but they have run.
+    /// The request is never repeated. If Redis restarts from an older snapshot, its jobs show as failed again, but a
+    /// retry has already run them.
     Finished,
 }
 
@@ -101,7 +103,8 @@ impl JobRequests {
                 Err(error) => {
                     tracing::debug!(jobs = ?progress.request.jobs, %error, "a request has failed");
                     first_error.get_or_insert(error);
-                    // After a failover, the new master may still have jobs of a finished pass.
+                    // Start all passes again. The error may be a failover, and the new master may still have jobs that
+                    // a finished pass has handled on the old one.
                     progress.passes.clear();
                     Stage::Waiting
                 }
@@ -142,7 +145,7 @@ impl Progress {
             until,
             ..
         } = self.request.clone();
-        // A request with a time in the future would cover failures that nobody has seen.
+        // Wait until the request's time has passed, because jobs that fail until then belong to the request too.
         if until >= now {
             return Ok(Stage::Waiting);
         }
@@ -229,8 +232,9 @@ impl RequestRound<'_> {
                 continue;
             }
             if pass.handled > 0 && pass.passed > 0 {
-                // A parent that has just been removed may have kept its children. And if the app has removed jobs
-                // meanwhile, others have moved to ranks that this pass had left behind.
+                // Make another pass over the jobs that were left. A child that was skipped because of its parent may be
+                // removable now that the parent is gone. And if the app has removed jobs meanwhile, unread jobs have
+                // moved to ranks that this pass has already passed.
                 *pass = Pass::default();
             } else {
                 pass.is_finished = true;

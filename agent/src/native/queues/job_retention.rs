@@ -13,7 +13,9 @@ use crate::config::files::LoadedConfig;
 use crate::redis::keyspace_owners::Owners;
 
 /// Removes finished jobs beyond `queues.history`. Queues of native schedules follow their own limit, if there is one.
-/// The counts spare most calls, but only some of the `names` may be `counted`.
+///
+/// A queue in `counted` is trimmed only if its count exceeds the limit, which avoids most calls. The other queues in
+/// `names` are always trimmed.
 pub(super) async fn remove_old_jobs(
     store: &mut QueueStore<'_>,
     names: &BTreeSet<String>,

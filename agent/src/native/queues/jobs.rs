@@ -101,7 +101,8 @@ async fn open_jobs(store: &QueueStore<'_>, queues: &[String]) -> RedisResult<Vec
         .flatten()
         .map(|(_, queue, id)| (*queue, id.as_str()))
         .collect();
-    // A marker of `BullMQ` is no job, and a job may have ended meanwhile.
+    // `read_jobs` skips the IDs that are markers of `BullMQ` instead of jobs. Also drop the jobs that have ended since
+    // their IDs were read.
     let mut jobs = read_jobs(store, places, MAX_LISTED_STACK).await?;
     jobs.retain(|job| !job.has_ended());
     jobs.sort_by_key(|job| job.state);
@@ -151,7 +152,7 @@ async fn read_job(
     max_stack: usize,
 ) -> RedisResult<Option<Job>> {
     let mut call = READ_JOB.arg(store.root(queue));
-    // The filter needs a whole URL to find its password, so it gets more than it keeps.
+    // Read more text than the answer keeps, because the filter for secrets needs a whole URL to find its password.
     call.arg(id).arg(MAX_TEXT).arg(max_stack);
     let fields: Option<[Vec<u8>; 10]> = call.invoke_async(&mut connection).await?;
     let Some(fields) = fields else {
@@ -180,7 +181,7 @@ async fn read_job(
         JobState::Failed => Some(time(whole_score).unwrap_or_default()),
         // The error of an earlier attempt stays in a job that has succeeded.
         JobState::Completed => None,
-        // Redis does not have the end of a failed attempt.
+        // Redis does not store when a failed attempt ended if the job gets another attempt, so use the attempt's start.
         _ => started_at.filter(|_| !reason.is_empty()),
     };
     Ok(Some(Job {

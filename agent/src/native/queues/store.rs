@@ -26,7 +26,8 @@ use crate::redis::role_connections::RoleConnections;
 /// Field of the hash that exists once a search has seen all keys. No name of a queue begins with a colon.
 pub(super) const SEARCHED: &str = ":searched";
 
-/// Value of a new field. [`SEARCHED`] has an error instead while the queues do not fit into the leader's memory.
+/// Value of a new field. While the queues do not fit into the leader's memory, the field [`SEARCHED`] has an error
+/// message instead of this value.
 pub(super) const EMPTY: &str = "{}";
 
 pub(super) const JOBS_ARE_MOVING: &str =

@@ -141,7 +141,8 @@ async fn poll(
     let connections = &watch.connections;
     let mut store = QueueStore::open(connections, loaded).await?;
 
-    // A full server takes no new names, but the known queues can still be counted.
+    // Handle an error of the search later. A full server refuses to store new names, but the known queues can still be
+    // counted.
     let searched = continue_search(state, &mut store, loaded).await;
     let (mut queues, coverage) = match store.count(Purpose::Watch, &watch.event_summaries).await {
         Ok(counted) => counted,
@@ -212,14 +213,14 @@ async fn continue_search(
         state.keyspace = keyspace;
     }
     let finder = &mut state.finder;
-    // A move brings the queues of tenants that no process has started.
+    // Search faster during a move, because it brings queues of tenants that no process has started on this server.
     if !loaded.file.moves.is_empty() {
         finder.hurry();
     }
     let searched = finder.search(&mut store.client.connection).await;
     if let Err(error) = searched {
         let failure = store.error(&error);
-        // The names in the hash must not pass for all queues.
+        // Store the error in the hash, so that other agents do not take its names for a complete list of the queues.
         if limits::is_exceeded(&error) {
             let mut mark = redis::pipe();
             mark.hset(store.key(), SEARCHED, failure.to_string());

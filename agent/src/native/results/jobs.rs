@@ -90,7 +90,8 @@ fn outcome_of(event: &Event) -> Option<JobOutcome> {
 
 /// Returns the active jobs of each queue, and adds those that have ended since the last call to `finished`.
 ///
-/// `cursors` belong to the server of `connection`. On the other server of a move, a leader has saved the `names`.
+/// `cursors` belong to the server of `connection`. If that is the other server of a move, `names` has the names of the
+/// schedules' jobs, as a leader has saved them there. For the leader's own server, `names` is empty.
 pub(super) async fn read_all(
     connection: &Connection,
     context: &PollContext<'_>,
@@ -130,7 +131,7 @@ pub(super) async fn read_all(
                 cursor,
                 names: names.get(queue.name),
             };
-            // In this order, a job that finishes in between is not overlooked.
+            // Read the active jobs before the events, so that a job which finishes in between is not overlooked.
             let active = reader.read_active().await?;
             reader.read_finished(finished).await?;
             Ok(active)

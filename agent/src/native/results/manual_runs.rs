@@ -54,7 +54,8 @@ impl ResultWatch {
                     continue;
                 }
 
-                // A dead old server must not stop the runs that only this leader can know.
+                // If the request was accepted during this term, no earlier leader can have started it on another
+                // server. Skip the lookup, so that a dead old server does not block the run.
                 let elsewhere = if *accepted_at > self.first_poll {
                     Lookup::Found(BTreeSet::new())
                 } else {

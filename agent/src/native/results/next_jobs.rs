@@ -71,7 +71,8 @@ impl TenantQueue<'_> {
         match count {
             (Some(limit), Some(jobs)) => jobs >= limit,
             (Some(_), None) => true,
-            // BullMQ 2 counts only in the jobs. Without the job, the preload does not continue such a schedule either.
+            // BullMQ 2 stores the count only in the jobs, so it is lost with the job. A schedule with a limit then
+            // counts as ended, because the preload does not continue it either.
             (None, _) => self.template(key).is_some_and(JobTemplate::has_limit),
         }
     }

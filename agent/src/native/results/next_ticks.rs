@@ -53,9 +53,9 @@ impl<'a> TenantQueue<'a> {
 
     /// Returns the key of each schedule, by its name.
     ///
-    /// If CabloyJS 4 itself writes a changed schedule, the old timetable stays until its next tick. So the key that has
-    /// appeared last wins. A new leader finds both at once, and takes the earlier tick: that one either runs, or ends
-    /// the old timetable.
+    /// If CabloyJS 4 itself writes a changed schedule, the key of the old timetable stays until its next tick, so one
+    /// name has two keys. The key that has appeared last wins. A new leader sees both for the first time in the same
+    /// poll, and takes the key with the earlier tick: that tick either runs, or removes the old timetable.
     pub(super) fn keys(&self) -> BTreeMap<String, &'a String> {
         let mut ticks: Vec<_> = self.ticks.iter().collect();
         ticks.sort_by_cached_key(|(key, tick)| {

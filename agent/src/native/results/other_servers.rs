@@ -196,7 +196,8 @@ pub(super) struct OtherServers {
     unread: BTreeMap<String, UnreadServer>,
     /// Name of the leader's own server in the moves.
     own: Option<String>,
-    /// [`SavedResults::counted`] at the last merge. Later events are told apart by cursors, which are exact.
+    /// [`SavedResults::counted`] at the last merge. Jobs that ended up to these times are dropped as already counted.
+    /// Later jobs need no such check, because the cursors read each event once.
     counted_before: BTreeMap<String, Timestamp>,
 }
 
@@ -245,7 +246,7 @@ impl OtherServers {
         }
     }
 
-    /// Looks for keys on each of them.
+    /// Looks for keys on each of the other servers.
     pub(super) async fn find(&self, keys: &[&str]) -> Lookup {
         if let Some((name, _)) = self.unread.iter().find(|(_, server)| !server.is_alias) {
             return Lookup::Unknown(name.clone());

@@ -21,8 +21,10 @@ pub(super) const MIN_ALLOWED_DELAY_MS: i64 = 60_000;
 const MAX_ALLOWED_DELAY_MS: i64 = 300_000;
 
 impl Observed {
-    /// Gives the workers time for a tick from before a move. A server to which the app returns can still have its job,
-    /// although the tick has run elsewhere. A tick that waits for longer than that is overdue all the same.
+    /// Does not report a tick from before a move as delayed during the first minute of the leader's watch.
+    ///
+    /// If the app returns to a server that it has used before, that server can still have the job of a tick that has
+    /// run elsewhere since. Workers get this time to take the job. If it still waits afterwards, it is overdue.
     pub(super) fn excuse_tick_before(&mut self, move_start: Timestamp, watched_for: Duration) {
         if watched_for < Duration::from_millis(MIN_ALLOWED_DELAY_MS.unsigned_abs()) {
             self.delayed.take_if(|delayed| delayed.due < move_start);
@@ -41,13 +43,15 @@ impl TenantQueue<'_> {
         now: i64,
     ) {
         let next = self.due(key);
-        // A server to which the app returns still lists the ticks of its last day there. Their jobs have moved away.
+        // If the app returns to a server that it has used before, that server still lists the ticks from the time when
+        // the app left. Their jobs have moved away, so these ticks are not delayed.
         if next_job == NextJob::Missing && self.move_start.is_some_and(|start| time(next) < start) {
             return;
         }
         let jobs_of_schedule = || active.iter().filter(|job| job.schedule == name);
 
-        // A second job of a schedule only waits for the lock of the first.
+        // If two jobs of a schedule are active, the second one only waits for the lock of the first. So its tick is the
+        // earliest one that has not really started.
         let due = jobs_of_schedule()
             .skip(1)
             .find_map(|job| job.tick)

@@ -77,7 +77,8 @@ impl SavedResults {
             .await
     }
 
-    /// Takes in the results of another server. Its cursors mean nothing here.
+    /// Merges the results of another server into these. Ignores its cursors, which are positions in that server's
+    /// streams.
     pub(super) fn merge(&mut self, other: Self) {
         for (name, record) in other.records {
             match self.records.get_mut(&name) {

@@ -1,8 +1,9 @@
 //! Combines the results of all tenants into those of one schedule. No I/O.
 //!
 //! Each tenant runs a native schedule in its own queue, but the status shows one state. So the jobs are grouped into
-//! runs. A run usually has one job of each tenant, and more of the fast ones while it waits for a slow one. It has
-//! failed if the last job of any tenant has. Its result is unknown if it lacks the job of a tenant that was due.
+//! runs. A run usually has one job of each tenant. While it waits for a slow tenant, it also takes further jobs of the
+//! fast ones. A run has failed if the last job of any tenant has failed. Its result is unknown if it lacks the job of a
+//! tenant that was due.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +105,8 @@ impl Observed {
         self.active.is_empty() && now.duration_since(since) > GRACE_PERIOD
     }
 
-    /// The app adds its tenants to the new server of a move one by one.
+    /// Returns whether a tenant may have the schedule. During a move any tenant may, because the app adds its tenants
+    /// to the new server one by one.
     fn may_have(&self, tenant: &str) -> bool {
         self.is_moving || self.tenants.contains_key(tenant)
     }
@@ -170,20 +172,22 @@ pub(super) struct ScheduleRecord {
     #[serde(rename = "manual")]
     manual_runs: BTreeMap<String, (OpenRun, BTreeSet<String>)>,
     finished_triggers: BTreeSet<String>,
-    /// The last started manual runs, as time of acceptance and id. The next leader's files may still request one that
-    /// has finished, and after a move, its queue has never seen the job.
+    /// The last manual runs that were started, each as its time of acceptance and its id.
+    ///
+    /// This keeps a run from starting twice. The next leader's files may still request a run that has finished, and
+    /// after a move, the queue on the new server does not know the job's ID.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     started_triggers: BTreeSet<(Timestamp, String)>,
     /// Tenants whose last job failed.
     failing: BTreeSet<String>,
-    /// Tenants whose last tick was not wanted. No run waits for them.
+    /// Tenants whose last job ended as [`JobOutcome::NotWanted`]. No run waits for them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     excused: BTreeSet<String>,
     /// Reason and message of the last failure.
     error: (String, String),
     /// Number of tenants that have the schedule.
     tenants: usize,
-    /// Tick that must be followed by a result.
+    /// Tick for which a result is expected. If the schedule moves past it without one, its result is unknown.
     #[serde(rename = "awaited")]
     awaited_tick: Option<Timestamp>,
     /// Latest tick that has a result for any tenant.
@@ -210,8 +214,8 @@ impl ScheduleRecord {
         }
     }
 
-    /// Returns whether a manual run has yet to start. A record that is younger than the request cannot know whether it
-    /// has run, so it does not start it.
+    /// Returns whether a manual run has yet to start. If the record was created after the request, it cannot show
+    /// whether the run has happened, so the run is not started.
     pub(super) fn is_pending_trigger(&self, id: &str, accepted_at: Timestamp) -> bool {
         self.status.created <= accepted_at
             && !self.manual_runs.contains_key(id)
@@ -290,7 +294,8 @@ impl ScheduleRecord {
                 status.results.push(result);
             }
         }
-        // A sum would count twice what one record has already taken from the other.
+        // Take the maximum of the counts, not their sum, because an earlier merge may have added one record's results
+        // to the other.
         let failed = status.results.iter().filter(|run| run.has_failed()).count();
         let done = status.results.len() - failed;
         status.done = status.done.max(other.status.done).max(done as u64);
@@ -307,8 +312,9 @@ impl ScheduleRecord {
         status.results.truncate(MAX_RESULTS);
     }
 
-    /// Expects no result of a tick from before a move of the jobs. A server to which the app returns still has the
-    /// record from its last day there, but that tick has run on the other server.
+    /// Stops expecting a result for a tick from before a move of the jobs. If the app returns to a server that it has
+    /// used before, the record there still awaits the tick that was next when the app left. That tick has run on the
+    /// other server.
     pub(super) fn forget_tick_before(&mut self, move_start: Timestamp) {
         if let Some(tick) = self.awaited_tick.take_if(|tick| *tick < move_start) {
             let schedule = &self.status.name;
@@ -343,7 +349,8 @@ impl ScheduleRecord {
             self.excused.remove(&job.tenant);
             // A pod has not skipped this tick, so the schedule is not suspended everywhere.
             self.suspended_at.take_if(|since| tick > *since);
-            // A second job of a tenant starts the next run, unless this one waits for a slower tenant.
+            // A second job of the same tenant ends the open run and starts the next one, unless the open run has no
+            // failure and still waits for a slower tenant.
             let is_over = |run: &mut OpenRun| {
                 let waits = !run.awaited.is_empty() && run.tenants.is_disjoint(&self.failing);
                 run.tenants.contains(&job.tenant) && !waits
@@ -351,7 +358,7 @@ impl ScheduleRecord {
             if let Some(run) = self.run.take_if(is_over) {
                 self.close(&run, None);
             }
-            // A tick after `at` comes from a clock that was ahead.
+            // Ignore a `latest_tick` that is later than the end of this job. It comes from a clock that was ahead.
             let closed = self.latest_tick.filter(|latest| *latest <= at);
             self.latest_tick = closed.max(Some(tick));
             self.run.get_or_insert_with(|| OpenRun {
@@ -396,8 +403,8 @@ impl ScheduleRecord {
         self.failing.insert(tenant);
     }
 
-    /// Records that Redis lacks the schedule, and returns whether it is still shown. A pod that writes it removes it
-    /// for a moment.
+    /// Records that Redis lacks the schedule, and returns whether the status still shows it. The grace period is needed
+    /// because a pod that writes a schedule removes it for a moment.
     pub(super) fn in_grace_period(&mut self, now: Timestamp) -> bool {
         now.duration_since(*self.missing_since.get_or_insert(now)) < MISSING_FOR
     }
@@ -426,7 +433,8 @@ impl ScheduleRecord {
         }
 
         self.status.timetable.clone_from(&observed.timetable);
-        // A tick in the future is read again below. One of an old timetable or of a suspended schedule needs no result.
+        // Stop awaiting a tick that belongs to an old timetable or to a suspended schedule, because it needs no result.
+        // Also drop a tick that is still in the future: it may have changed, and is read again below.
         self.awaited_tick
             .take_if(|tick| *tick > now || timetable_changed || self.suspended_at.is_some());
         self.detect_lost_tick(observed, now);
@@ -546,7 +554,7 @@ impl ScheduleRecord {
 
     pub(super) fn status(&self, observed: &Observed, now: Timestamp) -> ScheduleStatus {
         let mut status = self.status.clone();
-        // A failure does not wait for slow tenants.
+        // Show a failure at once, even if the run is still open because it waits for slow tenants.
         if let Some(run) = &self.run
             && !run.tenants.is_disjoint(&self.failing)
         {

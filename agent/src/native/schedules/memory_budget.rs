@@ -52,7 +52,8 @@ impl Budget {
         &mut self,
         templates: impl Iterator<Item = &'a JobTemplate>,
     ) -> RedisResult<()> {
-        // Beyond a usual size, the copies of a text matter too.
+        // `SCHEDULE_BYTES` covers the copies of a text of the usual size. Each byte beyond that size counts five more
+        // times, for its copies.
         let cost = |bytes: usize| bytes + 5 * bytes.saturating_sub(SCHEDULE_BYTES);
         self.spend(templates.map(|template| cost(template.text_bytes())).sum())
     }

@@ -92,7 +92,7 @@ impl SavedHash {
             .arg("COUNT")
             .arg(FIELDS_PER_READ);
         match scan.query_async(connection).await {
-            // Users have stored access control lists without this command.
+            // Fall back to `HGETALL`, because users' existing access control lists may not allow `HSCAN`.
             Err(error) if error.code() == Some("NOPERM") => {
                 Ok((0, connection.hgetall(&self.key).await?))
             }

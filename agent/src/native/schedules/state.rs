@@ -88,7 +88,8 @@ impl WatchState {
 pub struct Snapshot {
     /// Time of the observation, in milliseconds since the Unix epoch by the clock of Redis.
     pub now: i64,
-    /// Date of the last heartbeat of each revision. It is in the future if a pod pauses until then.
+    /// Date of the last heartbeat of each revision. It can be in the future, because a pod dates its heartbeat ahead to
+    /// about the time of the next one.
     pub last_heartbeats: BTreeMap<String, i64>,
     /// Queues by name.
     pub queues: BTreeMap<String, QueueSnapshot>,

@@ -37,7 +37,8 @@ const DELAYED_PER_READ: isize = 10_000;
 /// Maximum number of a queue's delayed jobs among which the leader searches for the next job of a schedule.
 const MAX_DELAYED: isize = 1_000_000;
 
-/// The same for its newest completed jobs, and for its newest failed ones.
+/// Maximum number of a queue's newest completed jobs, and of its newest failed ones, among which the leader searches
+/// for the last job of a schedule.
 const MAX_FINISHED: isize = 100;
 
 /// Larger changes of the state are saved in several writes, because the client makes several copies of a command.
@@ -334,7 +335,8 @@ impl Store {
             }
         }
 
-        // A schedule with a `limit` may have ended before its first poll. `BullMQ` 2 has that limit only in the jobs.
+        // A schedule with a `limit` may have ended before the leader first saw it, and then has no delayed job.
+        // `BullMQ` 2 stores the limit only in the jobs, so also search the finished ones.
         let delayed_ticks: BTreeSet<_> = ids.iter().filter_map(tick_of).collect();
         if self.keys.version == BullMqVersion::V2 && delayed_ticks != *ticks {
             for state in ["completed", "failed"] {

@@ -29,8 +29,8 @@ pub(super) struct EventWait {
     next: Option<Wait>,
     /// A blocked connection serves no other command, so this one is not shared.
     connection: Option<(Server, Connection)>,
-    /// Whether the server or its user lacks the command. Users have stored access control lists without it.
-    /// The guard then polls each second, and so sends more commands.
+    /// Whether the server refuses `XREAD`, for example because the user's existing access control list does not allow
+    /// it. The guard then polls each second, and so sends more commands.
     is_refused: bool,
 }
 
@@ -114,11 +114,13 @@ impl EventWait {
         };
 
         let mut read = redis::cmd("XREAD");
-        // The first event of a job is short. A later one may have an error of many megabytes.
+        // Read only one entry, which is enough to end the wait. The first event of a job is short, but a later one may
+        // have an error of many megabytes.
         read.arg("COUNT").arg(1);
         read.arg("BLOCK").arg(left.as_millis().to_string());
         read.arg("STREAMS").arg(&streams);
-        // The read begins after a position, and the poll may have missed an entry of its own millisecond.
+        // `XREAD` returns the entries after the given ID. Start one millisecond before the poll, which may have missed
+        // an entry that was added in its own millisecond.
         read.arg(vec![since - 1; streams.len()]);
         read.exec_async(&mut connection).await?;
         self.connection = Some((server, connection));
@@ -131,7 +133,7 @@ fn quiet_time(schedules: &[ScheduleStatus], now: i64) -> Duration {
     if schedules.iter().any(|schedule| !schedule.runs.is_empty()) {
         return Duration::ZERO;
     }
-    // A tick that no worker takes has no event.
+    // A tick that no worker takes causes no event, so end the wait shortly after the next tick.
     let next_ticks = schedules.iter().filter_map(|schedule| schedule.next);
     let Some(next_tick) = next_ticks.min() else {
         return MAX_WAIT;

@@ -18,7 +18,8 @@ pub(super) struct RecentMove(Option<(Timestamp, Instant)>);
 impl RecentMove {
     /// Notes the newest of the open `moves` that concerns the queues, which have `role`.
     pub(super) fn observe(&mut self, moves: &[RoleMove], role: &str) {
-        // After the removal of a role, the move has another name for it than an old pod.
+        // Match any move of jobs too. If an edit has removed the role of the queues, the move names another role than
+        // the one that an old pod knows.
         let newest = moves
             .iter()
             .filter(|open| open.role == role || matches!(open.data, MovedData::Jobs { .. }))

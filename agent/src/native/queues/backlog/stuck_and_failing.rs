@@ -38,8 +38,8 @@ impl Queue {
             ..
         } = &self.counted;
         let is_throttled = counts.paused || counts.limit == Some(QueueLimit::RateLimit);
-        // Only the process that has written has a worker for that queue, so a command that boots Vona leaves a job
-        // there. No work is lost by that.
+        // Ignore Vona's queue for the second deletion of a cache entry. Only the process that has written the data has
+        // a worker for it, so a short command that boots Vona leaves a job there. No work is lost by that.
         let needs_worker = counts.waiting > 0 && self.name != VONA_DOUBLE_DELETE;
         if !needs_worker || is_throttled || *has_worker {
             return None;
@@ -50,7 +50,8 @@ impl Queue {
     /// Returns the time since which the same jobs wait without a worker.
     pub(super) fn unattended_since(&self) -> Option<Timestamp> {
         let (earlier, since) = self.conditions.unattended.as_ref()?;
-        // Jobs of other states may have joined them.
+        // Check only that the earlier jobs are still next. The list has the next job of each state, so it may have
+        // grown since.
         let current: Vec<_> = self.unattended()?.split_whitespace().collect();
         let all_still_wait = earlier.split_whitespace().all(|id| current.contains(&id));
         all_still_wait.then_some(*since)
@@ -77,7 +78,8 @@ impl Queue {
         })
     }
 
-    /// Returns the job that has kept a live worker from the waiting ones.
+    /// Returns the oldest active job, if it has occupied a live worker for so long that other jobs have waited 5
+    /// minutes.
     pub(super) fn long_job(&self, tenant: Option<&str>) -> Option<LongJob> {
         let job = self.counted.oldest_active.as_ref()?;
         let counts = &self.counted.counts;
