@@ -2,11 +2,12 @@
 //!
 //! * [`dial`] opens each connection, by `dns`, `tcp` and, if needed, [`tls`]. It follows the failovers of sentinels.
 //! * [`role_connections`] keeps one connection for each role of the app.
-//! * `reply_limit` bounds what a server may send, and `side_by_side` does a step for many queues at once.
+//! * `reply_limit` bounds what a server may send, and `concurrently` does a step for many queues at once.
 //! * `server_requirements` tests whether a role can use a server, and `info` reads what a server reports about itself.
 //! * `keyspace_owners` records which installations use the same keys.
 //! * [`error`] classifies errors, and `silence` remembers since when a server has not answered.
 
+pub(crate) mod concurrently;
 pub mod dial;
 mod dns;
 pub mod error;
@@ -16,7 +17,6 @@ pub(crate) mod reply_limit;
 pub mod role_connections;
 mod self_signed;
 pub(crate) mod server_requirements;
-pub(crate) mod side_by_side;
 pub(crate) mod silence;
 mod tcp;
 pub mod tls;

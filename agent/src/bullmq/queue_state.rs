@@ -15,8 +15,8 @@ use redis::{RedisError, RedisResult};
 use serde::Deserialize;
 
 use crate::limits;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Maximum number of queues in one call. A long script blocks all other clients.
 const QUEUES_PER_CALL: usize = 25;
@@ -92,7 +92,7 @@ pub async fn count(
         .iter()
         .map(|name| (format!("{prefix}:{name}:"), reads_events(name)))
         .collect();
-    let mut parts = side_by_side::each(
+    let mut parts = concurrently::each(
         connection,
         queues.chunks(QUEUES_PER_CALL),
         |connection, queues| count_part(connection, queues, summaries),

@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use redis::{AsyncCommands as _, RedisResult, Script};
 use tokio::sync::Semaphore;
 
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Maximum number of jobs that one command removes.
 const BATCH: usize = 500;
@@ -29,7 +29,7 @@ pub(crate) async fn trim_all(
     sets: Vec<(String, &str, u32)>,
 ) -> RedisResult<u64> {
     let in_flight = &Semaphore::new(BATCH);
-    let removed = side_by_side::all(connection, sets, |mut connection, set| async move {
+    let removed = concurrently::all(connection, sets, |mut connection, set| async move {
         let (root, state, keep) = set;
         let jobs: usize = connection.zcard(format!("{root}{state}")).await?;
         let surplus = jobs.saturating_sub(keep as usize).min(BATCH);

@@ -52,9 +52,9 @@ use crate::log::OrLog as _;
 use crate::pod::duty::Round;
 use crate::pod::history::HistoryLog;
 use crate::redis::Server;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
 use crate::redis::error::classify;
-use crate::redis::side_by_side;
 
 /// Maximum number of schedules in the status.
 const MAX_SCHEDULES: usize = 500;
@@ -290,7 +290,7 @@ impl ResultWatch {
         let active = active.await?;
 
         let queues = queues.iter().zip(&active);
-        let mut reads = side_by_side::each(
+        let mut reads = concurrently::each(
             connection,
             queues,
             |mut connection, (queue, active)| async move {

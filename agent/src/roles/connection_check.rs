@@ -13,7 +13,7 @@ use cabloy_model::message;
 use cabloy_model::names::{DEFAULT_CONNECTION, FORMER_SECRETS_DIR};
 use cabloy_model::problem::ProblemKind;
 use cabloy_model::redis_client::RedisClient;
-use cabloy_model::redis_edit::{Blocks, IncomingKeys, KeySearch, RoleConnection, Unverified};
+use cabloy_model::redis_edit::{Blocks, ConnectionCheck, IncomingKeys, KeySearch, RoleConnection};
 use cabloy_model::reports::agent_problem::Problem;
 use cabloy_model::reports::agent_status::ConnectionTest;
 use cabloy_model::syntax::foreign_text::ForeignText;
@@ -166,7 +166,7 @@ pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem>
     let mut problems = Vec::new();
     // Skip the servers that the edit leaves. If such a server fails, the edit still works, only without a switchover.
     let entries = loaded.file.unverified.iter();
-    for Unverified { connection, .. } in entries.filter(|entry| !entry.is_left) {
+    for ConnectionCheck { connection, .. } in entries.filter(|entry| !entry.is_left) {
         let test = tests.get(&connection.id());
         let Some(error) = test.and_then(|test| test.error.as_ref()) else {
             continue;
@@ -189,7 +189,7 @@ pub(crate) fn failed_tests(loaded: &LoadedConfig, tests: &Tests) -> Vec<Problem>
     problems
 }
 
-async fn test(loaded: &LoadedConfig, entry: &Unverified) -> ConnectionTest {
+async fn test(loaded: &LoadedConfig, entry: &ConnectionCheck) -> ConnectionTest {
     let client = loaded.app_redis.localize(&entry.connection.client);
     let is_unmounted = |problem: &Problem| {
         problem
@@ -261,7 +261,7 @@ async fn test_without_secrets(client: &RedisClient) -> Option<Problem> {
 }
 
 /// Returns what the server of an edited connection must offer.
-fn requirements(loaded: &LoadedConfig, entry: &Unverified) -> Requirements {
+fn requirements(loaded: &LoadedConfig, entry: &ConnectionCheck) -> Requirements {
     let RoleConnection { role, client } = &entry.connection;
     let mut needs = Requirements::of_role(role, Some(&loaded.file));
     needs.prefix.clone_from(&entry.prefix);
@@ -342,7 +342,7 @@ async fn verify_server(
 /// Checks that the edit would overwrite no foreign key.
 async fn verify_keys(
     server: &Server,
-    entry: &Unverified,
+    entry: &ConnectionCheck,
     loaded: &LoadedConfig,
 ) -> Result<(), Problem> {
     if entry.incoming.is_empty() {

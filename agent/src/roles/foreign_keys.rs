@@ -13,7 +13,7 @@ use std::time::Duration;
 use cabloy_model::files::agent_config::AgentFile;
 use cabloy_model::message;
 use cabloy_model::message::Message;
-use cabloy_model::redis_edit::{IncomingKeys, Unverified};
+use cabloy_model::redis_edit::{ConnectionCheck, IncomingKeys};
 use cabloy_model::role_contents::RoleContents;
 use cabloy_model::role_move::RoleMove;
 use cabloy_model::switchover::Switchover;
@@ -55,7 +55,11 @@ pub(super) struct Arrival<'a> {
 }
 
 impl<'a> Arrival<'a> {
-    pub(super) fn of_test(entry: &Unverified, keys: &'a IncomingKeys, file: &'a AgentFile) -> Self {
+    pub(super) fn of_test(
+        entry: &ConnectionCheck,
+        keys: &'a IncomingKeys,
+        file: &'a AgentFile,
+    ) -> Self {
         let server = entry.connection.client.server();
         let marked = file
             .unverified

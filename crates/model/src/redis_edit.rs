@@ -44,10 +44,10 @@ impl RoleConnection {
     }
 }
 
-/// Connection that no pod has used yet.
+/// Connection that agents must check, because no pod has used it yet, or because an edit may leave keys on it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Unverified {
+pub struct ConnectionCheck {
     /// The connection.
     pub connection: RoleConnection,
     /// Start of the role's keys, if it is known.

@@ -42,7 +42,7 @@ use cabloy_model::object_names::{
 };
 
 use self::files::{
-    agent_file, boot_config_map, fixed_prefixes, former_secrets, role_config_map,
+    agent_file, boot_config_map, fixed_prefixes, old_secrets, role_config_map,
     secret_names::SecretNames,
 };
 use crate::{
@@ -193,7 +193,7 @@ pub fn build(
         )?),
         None => None,
     };
-    let former_files = former_secrets::needed_files(&moves, &adopted, file.as_ref(), &names);
+    let former_files = old_secrets::needed_files(&moves, &adopted, file.as_ref(), &names);
 
     let mut workloads = Vec::new();
     let mut new_boots = Vec::new();

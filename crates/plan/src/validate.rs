@@ -38,7 +38,7 @@ use cabloy_model::{
     enums::{Framework, StartupRun},
     files::agent_config,
     names::AGENT_PORT,
-    redis_edit::{Blocks, EditTest, RedisState, RoleConnection, Unverified},
+    redis_edit::{Blocks, ConnectionCheck, EditTest, RedisState, RoleConnection},
     remedy::Place,
     syntax::{duration::Duration, request_path},
 };
@@ -125,7 +125,7 @@ pub struct RedisEdit {
     /// What the operator stores in the agents' files for the next reconcile.
     pub state: RedisState,
     /// Connections that no pod has used yet.
-    pub unverified: Vec<Unverified>,
+    pub unverified: Vec<ConnectionCheck>,
     /// Whether an annotation skips the test of these settings.
     pub is_skipped: bool,
     /// Masters of role `redlock` that an edit names while it is held.

@@ -13,7 +13,7 @@ use cabloy_model::{
         agent_config::{BootFile, LeaderFile, Resource, Revision},
         format,
     },
-    redis_edit::Unverified,
+    redis_edit::ConnectionCheck,
     reports::agent_status::AgentStatus,
     switchover::{Commit, SwitchoverState},
 };
@@ -188,7 +188,7 @@ fn the_report_of_an_agent_of_the_last_release_is_understood() {
 #[test]
 fn what_the_operator_of_a_release_has_stored_on_a_bad_day_opens_whole() {
     assert_bad_days_open::<LeaderFile>("leader.json");
-    assert_bad_days_open::<Vec<Unverified>>("unproved");
+    assert_bad_days_open::<Vec<ConnectionCheck>>("unproved");
     assert_bad_days_open::<BootFile>("boot.json");
     assert_bad_days_open::<Resource>("resource");
     assert_bad_days_open::<Revision>("revision");

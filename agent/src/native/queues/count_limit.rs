@@ -9,8 +9,8 @@ use std::sync::LazyLock;
 use redis::{RedisResult, Script};
 
 use crate::limits;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Maximum number of queues in one call. A long script blocks all other clients.
 const QUEUES_PER_CALL: usize = 500;
@@ -40,7 +40,7 @@ pub(super) async fn apply(
     }
     let names: Vec<_> = queues.keys().cloned().collect();
     let parts = names.chunks(QUEUES_PER_CALL);
-    let urgencies = side_by_side::all(connection, parts, |mut connection, names| async move {
+    let urgencies = concurrently::all(connection, parts, |mut connection, names| async move {
         let call = URGENCY.arg((prefix, names));
         call.invoke_async::<Vec<u8>>(&mut connection).await
     });

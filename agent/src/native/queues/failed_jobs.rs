@@ -25,9 +25,9 @@ use super::jobs::{MAX_LISTED_STACK, read_jobs, selected_queues, with_id};
 use super::store::{JOBS_ARE_MOVING, QueueStore};
 use super::{CountError, errors};
 use crate::config::files::LoadedConfig;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
-use crate::redis::side_by_side;
 
 /// Maximum number of jobs in a list.
 const PAGE_SIZE: usize = 100;
@@ -188,7 +188,7 @@ async fn failed_sets(
     after: Option<Cursor>,
 ) -> RedisResult<Vec<FailedSet>> {
     let connection = &store.client.connection;
-    let newest = side_by_side::all(connection, queues, |mut connection, queue| async move {
+    let newest = concurrently::all(connection, queues, |mut connection, queue| async move {
         let set = store.root(queue) + "failed";
         let newest: Vec<(String, i64)> = connection.zrange_withscores(set, -1, -1).await?;
         Ok(newest.first().map(|(_, at)| *at))
@@ -202,7 +202,7 @@ async fn failed_sets(
         .enumerate()
         .filter_map(|(number, newest)| Some((number, newest?)))
         .collect();
-    side_by_side::all(connection, with_jobs, |mut connection, queue| async move {
+    concurrently::all(connection, with_jobs, |mut connection, queue| async move {
         let (number, newest) = queue;
         let root = store.root(&queues[number]);
         let set = format!("{root}failed");
@@ -260,7 +260,7 @@ async fn select_all(
         }
     }
 
-    let mut reads = side_by_side::each(connection, reads, |mut connection, read| async move {
+    let mut reads = concurrently::each(connection, reads, |mut connection, read| async move {
         let (set, unlisted, sampled) = read;
         let jobs = newest_jobs(&mut connection, set, unlisted).await?;
         let failures = errors::at_ranks(&mut connection, &set.root, &sampled).await?;
@@ -318,7 +318,7 @@ async fn search(
         deadline: Instant::now() + MAX_SEARCH_TIME,
         selection: Mutex::default(),
     };
-    let at_cursor = side_by_side::all(connection, sets, |connection, set| {
+    let at_cursor = concurrently::all(connection, sets, |connection, set| {
         search.read(connection, set)
     });
     let at_cursor = at_cursor.await?;

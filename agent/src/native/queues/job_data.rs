@@ -17,8 +17,8 @@ use super::CountError;
 use super::jobs::selected_queues;
 use super::store::QueueStore;
 use crate::config::files::{self, AppRedis};
+use crate::redis::concurrently;
 use crate::redis::role_connections::RoleConnections;
-use crate::redis::side_by_side;
 
 /// Returns the start of a job's data and its whole length, or nothing if there is no such job.
 const READ: &str = "local data = redis.pcall('HGET', KEYS[1], 'data')
@@ -70,7 +70,7 @@ pub async fn read(
 
     let queues = selected_queues(&mut store, job).await?;
     let script = &Script::new(READ);
-    let mut reads = side_by_side::each(
+    let mut reads = concurrently::each(
         &store.client.connection,
         &queues,
         |mut connection, queue| {

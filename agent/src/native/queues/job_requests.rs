@@ -13,8 +13,8 @@ use redis::{AsyncCommands as _, RedisResult, Script};
 use super::jobs::selected_queues;
 use super::store::QueueStore;
 use super::{CountError, errors};
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Maximum number of calls for a queue in one round.
 const MAX_BATCHES: usize = 100;
@@ -173,7 +173,7 @@ impl Progress {
         };
         let connection = &store.client.connection;
         let advanced =
-            side_by_side::all(connection, &mut self.passes, |connection, (root, pass)| {
+            concurrently::all(connection, &mut self.passes, |connection, (root, pass)| {
                 round.advance_in(connection, root, pass)
             });
         let advanced = advanced.await;

@@ -18,9 +18,9 @@ use super::backlog::split_name;
 use super::store::{JOBS_ARE_MOVING, QueueStore};
 use crate::bullmq::events::MAX_TEXT;
 use crate::config::files::LoadedConfig;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
 use crate::redis::role_connections::RoleConnections;
-use crate::redis::side_by_side;
 
 /// Maximum number of listed jobs of each state.
 const MAX_PER_STATE: u8 = 10;
@@ -82,7 +82,7 @@ pub(super) async fn with_id(
 /// Returns the oldest active jobs, and the next waiting and delayed ones. The tenants take turns.
 async fn open_jobs(store: &QueueStore<'_>, queues: &[String]) -> RedisResult<Vec<Job>> {
     let mut of_queues =
-        side_by_side::each(&store.client.connection, queues, |connection, queue| {
+        concurrently::each(&store.client.connection, queues, |connection, queue| {
             open_ids(connection, store.root(queue), queue)
         });
     let mut places = [const { Vec::new() }; 3];
@@ -136,7 +136,7 @@ pub(super) async fn read_jobs(
     places: Vec<(&str, &str)>,
     max_stack: usize,
 ) -> RedisResult<Vec<Job>> {
-    let jobs = side_by_side::all(
+    let jobs = concurrently::all(
         &store.client.connection,
         places,
         |connection, (queue, id)| read_job(connection, store, queue, id, max_stack),

@@ -17,8 +17,8 @@ use super::schedule_state::{JobOutcome, NativeJob};
 use crate::bullmq::events::{self, Event};
 use crate::bullmq::schedule::split_id;
 use crate::native::schedules::store::{JobNames, Keys};
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 const EVENTS_PER_READ: usize = 500;
 
@@ -120,7 +120,7 @@ pub(super) async fn read_all(
         .collect();
 
     let finished = &Mutex::new(finished);
-    side_by_side::all(
+    concurrently::all(
         connection,
         queues,
         |connection, (queue, cursor)| async move {

@@ -18,8 +18,8 @@ use super::next_ticks::time;
 use super::other_servers::Lookup;
 use super::{PollContext, ResultWatch};
 use crate::bullmq::add_job::{Added, Job};
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Time for which a queue remembers the ID of a manual run's job.
 const DEDUP_TTL: Duration = Duration::from_hours(24);
@@ -75,7 +75,7 @@ impl ResultWatch {
                     .filter(|job| !started.contains(&job.dedup_key))
                     .collect();
                 let adds =
-                    side_by_side::all(connection, missing, |mut connection, missing| async move {
+                    concurrently::all(connection, missing, |mut connection, missing| async move {
                         missing.job.add(&mut connection, now, DEDUP_TTL).await
                     });
                 for added in adds.await? {

@@ -24,11 +24,11 @@ use super::schedule_state::NativeJob;
 use crate::log::OrLog as _;
 use crate::native::schedules::saved_hash::SavedHash;
 use crate::native::schedules::store::{JobNames, load_job_names};
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
 use crate::redis::error::{NodeError, classify};
 use crate::redis::keyspace_owners::Owners;
 use crate::redis::role_connections::connect_to_read;
-use crate::redis::side_by_side;
 
 /// Interval between attempts to open a server. One that does not answer delays the poll by each attempt.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
@@ -254,7 +254,7 @@ impl OtherServers {
         let mut found = BTreeSet::new();
         for (name, server) in &self.open {
             let existing =
-                side_by_side::all(&server.connection, keys, |mut connection, key| async move {
+                concurrently::all(&server.connection, keys, |mut connection, key| async move {
                     let exists: bool = connection.exists(key).await?;
                     Ok(exists.then(|| (*key).to_owned()))
                 });

@@ -22,8 +22,8 @@ use crate::bullmq::trim::trim_all;
 use crate::bullmq::version::{BullMqVersion, name_of};
 use crate::log::OrLog as _;
 use crate::native::stored_json;
+use crate::redis::concurrently;
 use crate::redis::dial::Connection;
-use crate::redis::side_by_side;
 
 /// Maximum number of queues whose schedules one reply lists.
 const QUEUES_PER_READ: usize = 1_000;
@@ -261,7 +261,7 @@ impl Store {
         }
 
         let (store, budget) = (&*self, &Mutex::new(budget));
-        side_by_side::all(
+        concurrently::all(
             connection,
             &mut queues,
             |mut connection, (name, queue)| async move {

@@ -13,7 +13,7 @@ use super::Mover;
 use super::queues::PASSED_ON;
 use crate::bullmq::scan::Scan;
 use crate::bullmq::version::BullMqVersion;
-use crate::redis::side_by_side;
+use crate::redis::concurrently;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::keys::printable;
 use crate::roles::transfer::queue_keys::OpenQueues;
@@ -182,7 +182,7 @@ impl Mover {
                 if matches!(subject, Subject::Copies) {
                     keys = self.keys_to_copy(from, keys).await?;
                 }
-                let steps = side_by_side::run(
+                let steps = concurrently::run(
                     keys.iter()
                         .map(|key| classify((from, to), subject, &records, key)),
                 );

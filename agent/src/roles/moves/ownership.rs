@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::queues::Queues;
 use super::{Mover, Round};
 use crate::bullmq::events;
-use crate::redis::side_by_side;
+use crate::redis::concurrently;
 use crate::roles::foreign_keys::Arrival;
 use crate::roles::transfer::AGENT_INFIX;
 use crate::roles::transfer::server::{Error, OpenServer, command, read_owners};
@@ -247,7 +247,7 @@ impl Mover {
             )));
         }
         let names = queues.finder.names();
-        let reads = side_by_side::run(
+        let reads = concurrently::run(
             names
                 .iter()
                 .map(|name| has_started_job(from, format!("{root}{name}:events"), since)),

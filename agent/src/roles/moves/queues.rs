@@ -11,7 +11,7 @@ use futures::future::try_join_all;
 use super::Mover;
 use crate::bullmq::finder::QueueFinder;
 use crate::bullmq::version::BullMqVersion;
-use crate::redis::side_by_side;
+use crate::redis::concurrently;
 use crate::roles::transfer::server::{Error, OpenServer, command, script};
 use crate::roles::transfer::{RETENTION, millis};
 
@@ -215,7 +215,7 @@ impl Mover {
         }
         let queues = &*queues;
         let names = queues.finder.names().iter();
-        let reads = side_by_side::run(names.map(|name| queues.read(from, name.clone())));
+        let reads = concurrently::run(names.map(|name| queues.read(from, name.clone())));
         self.collect_with_lease(reads).await
     }
 
@@ -226,7 +226,7 @@ impl Mover {
         queues: &Queues,
         found: &[Queue],
     ) -> Result<u64, Error> {
-        let sizes = side_by_side::run(found.iter().map(|queue| queues.size(from, queue)));
+        let sizes = concurrently::run(found.iter().map(|queue| queues.size(from, queue)));
         Ok(self.collect_with_lease(sizes).await?.into_iter().sum())
     }
 
@@ -243,7 +243,7 @@ impl Mover {
             .collect();
         let key_start = self.key("queue");
         let steps =
-            side_by_side::run(changed.iter().map(|queue| {
+            concurrently::run(changed.iter().map(|queue| {
                 queues.prepare(servers, queue, format!("{key_start} {}", queue.name))
             }));
         self.collect_with_lease(steps).await?;

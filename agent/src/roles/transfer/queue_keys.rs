@@ -10,7 +10,7 @@ use futures::TryStreamExt as _;
 use super::keys::{has_prefix, is_agents, printable};
 use super::server::{Error, OpenServer, command};
 use crate::bullmq::scan::Scan;
-use crate::redis::side_by_side;
+use crate::redis::concurrently;
 
 /// Maximum number of keys in one script.
 const BATCH: usize = 100;
@@ -90,7 +90,7 @@ impl OpenQueues {
         keys.retain(|key| !has_prefix(key, prefixes));
         let mut queues = queues_of(server, &keys).await?;
         queues.retain(|queue| !queue.is_empty());
-        let checks = side_by_side::run(queues.iter().map(|queue| has_open_jobs(server, queue)));
+        let checks = concurrently::run(queues.iter().map(|queue| has_open_jobs(server, queue)));
         let are_open: Vec<bool> = checks.try_collect().await?;
         for (queue, is_open) in queues.iter().zip(are_open) {
             if is_open {

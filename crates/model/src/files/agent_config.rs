@@ -34,7 +34,7 @@ use crate::files::format::Format;
 use crate::job_request::{JobAction, JobReceipt, JobRequest};
 use crate::native_requests::NativeRequests;
 use crate::redis_client::RedisClient;
-use crate::redis_edit::{RedisState, Unverified};
+use crate::redis_edit::{ConnectionCheck, RedisState};
 use crate::reports::agent_problem::Problem;
 use crate::reports::lists::{each_problem, each_request};
 use crate::reports::termination::Termination;
@@ -63,7 +63,7 @@ pub struct AgentFile {
     pub agent_token: Option<AgentToken>,
     /// Connections that agents test.
     #[serde(rename = "unproved", default, skip_serializing_if = "is_default")]
-    pub unverified: Vec<Unverified>,
+    pub unverified: Vec<ConnectionCheck>,
     /// App beside the agent.
     pub app: App,
     /// Settings of the election.

@@ -16,7 +16,7 @@ use cabloy_model::{
     files::agent_config::AgentFile,
     names::REDLOCK_ROLE,
     redis_client::RedisClient,
-    redis_edit::{Blocks, EditTest, RedisState, RoleConnection, TestFailure, Unverified},
+    redis_edit::{Blocks, ConnectionCheck, EditTest, RedisState, RoleConnection, TestFailure},
     syntax::digest::hex,
 };
 use jiff::SignedDuration;
@@ -122,12 +122,12 @@ struct Edit<'a> {
     /// Connections of pods that have been ready.
     working: Vec<RoleConnection>,
     /// Connections that were applied without a successful test, and still have none.
-    unverified: Vec<Unverified>,
+    unverified: Vec<ConnectionCheck>,
     /// Test of the wanted connections. If the user edits the connections again, a new test starts.
     test: EditTest,
     borrowed: BorrowedServers,
     /// Old connections that agents search for keys.
-    searches: Vec<Unverified>,
+    searches: Vec<ConnectionCheck>,
 }
 
 impl<'a> Edit<'a> {
@@ -158,7 +158,7 @@ impl<'a> Edit<'a> {
         // If no agent has an answer from the old server now, as during its restart, keep the last result, and with it
         // `MoveUndecided`. A server that was dead before the edit has no such result, so the app can leave it at once.
         let asked = std::mem::take(&mut test.undecided);
-        for Unverified { connection, .. } in &searches {
+        for ConnectionCheck { connection, .. } in &searches {
             let RoleConnection { role, client } = connection;
             let may_have_keys = results.may_have_keys(connection);
             if may_have_keys.unwrap_or_else(|| asked.contains_key(role)) {
@@ -356,8 +356,8 @@ impl<'a> Edit<'a> {
 }
 
 /// Returns an entry for each old connection that agents search for keys.
-fn searches(wanted: &ValidatedCluster, placements: &Placements) -> Vec<Unverified> {
-    let entry = |(connection, search)| Unverified {
+fn searches(wanted: &ValidatedCluster, placements: &Placements) -> Vec<ConnectionCheck> {
+    let entry = |(connection, search)| ConnectionCheck {
         connection,
         prefix: None,
         blocks: Blocks::Edit,
@@ -387,12 +387,12 @@ fn working_connections(observed: &ObservedState) -> Vec<RoleConnection> {
 ///
 /// A connection stays listed while a revision has it. Otherwise its pods would become ready after a revert.
 fn still_unverified(
-    before: &[Unverified],
+    before: &[ConnectionCheck],
     wanted: &[RoleConnection],
     working: &[RoleConnection],
     results: &TestResults<'_>,
     observed: &ObservedState,
-) -> Vec<Unverified> {
+) -> Vec<ConnectionCheck> {
     let revisions = observed
         .revisions
         .iter()
@@ -419,18 +419,20 @@ fn unverified_entries(
     connections: Vec<RoleConnection>,
     blocks: Blocks,
     wanted: &ValidatedCluster,
-) -> impl Iterator<Item = Unverified> {
+) -> impl Iterator<Item = ConnectionCheck> {
     let keyspaces = wanted.keyspaces();
-    connections.into_iter().map(move |connection| Unverified {
-        prefix: keyspaces
-            .iter()
-            .find(|keyspace| keyspace.role == connection.role)
-            .map(|keyspace| keyspace.prefix.clone()),
-        connection,
-        blocks,
-        withdrawn: false,
-        is_left: false,
-        incoming: Vec::new(),
-        search: None,
-    })
+    connections
+        .into_iter()
+        .map(move |connection| ConnectionCheck {
+            prefix: keyspaces
+                .iter()
+                .find(|keyspace| keyspace.role == connection.role)
+                .map(|keyspace| keyspace.prefix.clone()),
+            connection,
+            blocks,
+            withdrawn: false,
+            is_left: false,
+            incoming: Vec::new(),
+            search: None,
+        })
 }

@@ -6,9 +6,9 @@
 //! Jobs always move in this way. Keys and messages do so only if there can be no switchover.
 
 mod chains;
-mod former_servers;
 mod generic;
 mod keys;
+mod left_servers;
 pub(super) mod notices;
 
 use std::mem::discriminant;
@@ -22,11 +22,11 @@ use cabloy_model::{
     role_move::{FormerServer, MoveEnd, MovedData, Ownership, RoleMove, RoleMoveProgress},
 };
 
-use self::former_servers::former_servers;
 pub use self::generic::unfollowed_roles;
 use self::keys::AppKeys;
 pub use self::keys::key_searches;
 pub(crate) use self::keys::{incoming_keys, undecided_keys};
+use self::left_servers::left_servers;
 use self::notices::{end_notice, start_notice};
 use super::{
     move_notice::MoveNotice,
@@ -124,7 +124,7 @@ pub(super) fn plan(
         }
     }
 
-    let mut former = former_servers(validated, observed, placements, &open, &ended);
+    let mut former = left_servers(validated, observed, placements, &open, &ended);
     // Do not record a server that a role has left by a switchover, which has handled the role's keys already.
     former.retain(|server| {
         let has_jobs = validated

@@ -17,7 +17,7 @@ use super::{
     pod_template::Target,
 };
 use crate::{
-    build::{BootConfig, files::former_secrets},
+    build::{BootConfig, files::old_secrets},
     former,
     injected_fields::InjectedFields,
     observed::ObservedState,
@@ -72,7 +72,7 @@ pub(super) fn decide(
     {
         // During a move, pods also mount the Secrets of the old server. Dropping those mounts when the move ends would
         // restart the pods, so `target` keeps them until the user's next edit.
-        let mounted = former_secrets::mounted_files(injected);
+        let mounted = old_secrets::mounted_files(injected);
         target.former_files.extend(mounted);
     }
 
@@ -159,6 +159,6 @@ fn reverted_fields(
     }
 
     let fields = InjectedFields::read(boot)?;
-    let mounted = former_secrets::mounted_files(&fields).collect();
+    let mounted = old_secrets::mounted_files(&fields).collect();
     target.former_files.is_subset(&mounted).then_some(fields)
 }

@@ -6,7 +6,7 @@ use crate::{
     boot::has_preload,
     build::{
         BootConfig, Settings,
-        files::{boot_config_map::can_borrow, former_secrets},
+        files::{boot_config_map::can_borrow, old_secrets},
     },
     injected_fields::ENV_FROM_FLAGS,
     validate::{Secret, ValidatedCluster, Workload},
@@ -267,8 +267,7 @@ impl Target<'_> {
         }
         let mut pod = json!({});
         let has_former_files = !self.former_files.is_empty();
-        let mut former_volume =
-            has_former_files.then(|| former_secrets::volume(&self.former_files));
+        let mut former_volume = has_former_files.then(|| old_secrets::volume(&self.former_files));
         if let Some(agent) = &self.validated.agent {
             volumes.push(signing_volume(cluster));
             mounts.push(mount(SIGNING_VOLUME, SIGNING_DIR));

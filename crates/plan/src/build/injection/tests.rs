@@ -331,7 +331,7 @@ fn new_pods_read_the_secrets_of_the_old_server_until_their_next_change() {
     };
     let files = |world: &World| {
         let fields = world.record().unwrap();
-        crate::build::files::former_secrets::mounted_files(&fields).collect::<Vec<_>>()
+        crate::build::files::old_secrets::mounted_files(&fields).collect::<Vec<_>>()
     };
     let mut world = World::with_app(&json!({}));
     world.reconcile(&on("a", "5s"));

@@ -6,7 +6,7 @@
 use cabloy_model::{
     enums::Framework,
     redis_client::RedisClient,
-    redis_edit::{Blocks, RoleConnection, Unverified},
+    redis_edit::{Blocks, ConnectionCheck, RoleConnection},
     role_contents::SUMMER_ROLE,
 };
 
@@ -44,7 +44,7 @@ impl UsedServer {
 /// Servers of the pods that exist or will be created.
 pub(crate) struct PodServers<'a> {
     framework: Framework,
-    unverified: &'a [Unverified],
+    unverified: &'a [ConnectionCheck],
     boots: Vec<BootServers>,
 }
 

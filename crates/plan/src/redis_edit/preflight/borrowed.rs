@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use cabloy_model::{
-    redis_edit::{Blocks, RoleConnection, Unverified},
+    redis_edit::{Blocks, ConnectionCheck, RoleConnection},
     switchover::{describe_refusal, refusal_timeout},
 };
 use jiff::Timestamp;
@@ -19,7 +19,7 @@ use crate::redis_edit::placement::Placements;
 #[derive(Default)]
 pub(super) struct BorrowedServers {
     /// Connections that agents must test.
-    pub entries: Vec<Unverified>,
+    pub entries: Vec<ConnectionCheck>,
     pub refused_since: Option<Timestamp>,
     /// Whether a server refuses new pods, but not yet for long enough to give up the switchover.
     pub may_recover: bool,
@@ -64,13 +64,13 @@ impl BorrowedServers {
 }
 
 /// Returns one entry for each active location that a client leaves, by the ID of the location.
-fn entries(placements: &Placements) -> BTreeMap<String, Unverified> {
+fn entries(placements: &Placements) -> BTreeMap<String, ConnectionCheck> {
     let mut entries = BTreeMap::new();
     for (_, row) in placements.rows() {
         let Some(active) = row.borrowed_server() else {
             continue;
         };
-        let entry = Unverified {
+        let entry = ConnectionCheck {
             connection: RoleConnection {
                 role: row.wanted.role.clone(),
                 client: active.client.clone(),

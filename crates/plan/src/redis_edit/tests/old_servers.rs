@@ -1,7 +1,7 @@
 //! Tests of edits that leave a server which is dead, full, read-only or locked.
 
 use cabloy_model::problem::ProblemKind;
-use cabloy_model::redis_edit::{EditStep, Unverified};
+use cabloy_model::redis_edit::{ConnectionCheck, EditStep};
 use cabloy_model::reports::agent_problem::Problem;
 use cabloy_model::reports::agent_status::ConnectionTest;
 use cabloy_model::switchover::{Commit, Outage, OutageCause, Stage};
@@ -31,7 +31,7 @@ impl World {
 
     /// Lets the agent report that all connections work, except that the old server may have this problem.
     fn old_server_answers(&mut self, reason: Option<ProblemKind>) {
-        let test = |entry: &Unverified| {
+        let test = |entry: &ConnectionCheck| {
             let error = reason.filter(|_| entry.is_left).map(|reason| Problem {
                 reason,
                 message: "refused".into(),

@@ -54,6 +54,6 @@ fn new_pods_get_the_secret_of_a_former_master_also_without_a_switchover_or_jobs(
     let live = world.observed.workloads.values().flatten().next().unwrap();
     let boot = &world.observed.config_maps[live.boot().unwrap()];
     let fields = crate::InjectedFields::read(boot).unwrap();
-    let mounted: Vec<_> = crate::build::files::former_secrets::mounted_files(&fields).collect();
+    let mounted: Vec<_> = crate::build::files::old_secrets::mounted_files(&fields).collect();
     assert_eq!(mounted, ["of-a/password"]);
 }

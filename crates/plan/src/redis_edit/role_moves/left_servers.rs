@@ -16,7 +16,7 @@ use crate::{
 
 /// Returns the servers that roles have left in their last edits. A server with an open move is listed only if another
 /// move from it was abandoned, or has found queues that stay there.
-pub(super) fn former_servers(
+pub(super) fn left_servers(
     validated: &ValidatedCluster,
     observed: &ObservedState,
     placements: &Placements,
