@@ -96,21 +96,23 @@ pub(super) fn resolve(
 
     let mut roles = Vec::new();
     for (name, role) in wanted {
-        // A custom client has its own keys, so it may be called `order` beside `worker`. One wrong letter stays a typo.
-        let is_custom = |meant: &str| {
-            role.key_prefix.is_some()
-                && strsim::damerau_levenshtein(&name.to_lowercase(), meant) > 1
-        };
+        // A custom client has its own keys, so it may be called `cache2`. But `Cache` would get the ConfigMap of `cache`.
+        let is_custom =
+            |meant: &str| role.key_prefix.is_some() && !name.eq_ignore_ascii_case(meant);
         if !former.allows_similar_roles()
             && let Some(meant) = misspelled(name, known)
             && !is_custom(meant)
         {
             errors.push(ValidationError::invalid(
                 format!("redis.roles.{name}"),
-                format!(
-                    "there is no such role: did you mean {meant}? If it is a custom client of \
-                     the app, write its keyPrefix, and a name that differs in two letters"
-                ),
+                if name.eq_ignore_ascii_case(meant) {
+                    format!("there is no such role: did you mean {meant}?")
+                } else {
+                    format!(
+                        "there is no such role: did you mean {meant}? If it is a custom client of \
+                         the app, write its keyPrefix"
+                    )
+                },
             ));
             continue;
         }

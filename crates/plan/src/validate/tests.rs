@@ -143,14 +143,13 @@ fn a_misspelled_role_is_refused_and_an_own_one_is_not() {
     for (name, meant) in [
         ("queu", "queue"),
         ("queues", "queue"),
-        ("Cache", "cache"),
         ("redlok", "redlock"),
         ("brodcast", "broadcast"),
     ] {
         let all = refusals(&role(name));
         assert_eq!(all.len(), 1, "{all:?}");
         let message = format!("redis.roles.{name}: there is no such role: did you mean {meant}?");
-        let advice = "If it is a custom client of the app, write its keyPrefix, and a name that differs in two letters";
+        let advice = "If it is a custom client of the app, write its keyPrefix";
         assert_eq!(all[0].to_string(), format!("{message} {advice}"));
     }
     for name in ["auth", "sessions", "report", "mine", "redis"] {
@@ -170,11 +169,17 @@ fn a_role_with_its_own_key_prefix_may_resemble_a_known_one() {
     let with_prefix = order(json!({ "keyPrefix": "order_shop:" }));
     assert!(sound(&with_prefix).role("order").is_some());
 
-    for typo in ["cahce", "Cache", "redlok"] {
-        let roles = json!({ typo: { "keyPrefix": "cache_shop:" } });
-        let spec = json!({ "redis": { "host": "redis", "roles": roles } });
-        assert_eq!(refusals(&spec).len(), 1, "{typo}");
+    let prefixed = |name: &str| {
+        let roles = json!({ name: { "keyPrefix": "other_shop:" } });
+        json!({ "redis": { "host": "redis", "roles": roles } })
+    };
+    for name in ["cache2", "oauth"] {
+        assert!(sound(&prefixed(name)).role(name).is_some(), "{name}");
     }
+    assert_eq!(
+        refusals(&prefixed("Cache"))[0].to_string(),
+        "redis.roles.Cache: there is no such role: did you mean cache?"
+    );
 }
 
 #[test]
