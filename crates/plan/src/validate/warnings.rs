@@ -1,5 +1,6 @@
 //! Warns of schedules whose author probably means something else. A warning does not change how a schedule runs.
 
+use cabloy_model::enums::OnTimeout;
 use cabloy_model::syntax::{
     cron::{self, Cron},
     workdays::Workdays,
@@ -21,12 +22,18 @@ pub(super) fn of_schedules(validated: &ValidatedCluster, now: Timestamp) -> Vec<
         if !seen.insert(&written.name) {
             continue;
         }
+        let mut warn = |field: &str, warning: String| {
+            warnings.push(format!("schedules[{}].{field}: {warning}", written.name));
+        };
+        if schedule.on_timeout == OnTimeout::Retry && schedule.retry.limit == 0 {
+            let text = "Retry repeats no run, because retry.limit is 0: write retry: {limit: 3}, \
+                        or remove onTimeout";
+            warn("onTimeout", text.to_owned());
+        }
+
         let text = written.cron.as_deref();
         let Some((text, cron)) = text.and_then(|text| Some((text, cron::parse(text).ok()?))) else {
             continue;
-        };
-        let mut warn = |field: &str, warning: String| {
-            warnings.push(format!("schedules[{}].{field}: {warning}", written.name));
         };
         for warning in cron.warnings(text) {
             warn("cron", warning);
@@ -127,6 +134,20 @@ mod tests {
         for clear in ["0 9 * * *", "0 9 * 1-6 *", "0 9 * * 1-6", "0 9 LW * *"] {
             assert_eq!(warnings(clear, "UTC", Some("cn")), "", "{clear}");
         }
+    }
+
+    #[test]
+    fn a_retry_after_a_timeout_needs_a_limit() {
+        let mut schedule = json!({ "name": "a", "every": "1h", "onTimeout": "Retry", "target": { "http": { "path": "/" } } });
+        let warnings = |schedule: &serde_json::Value| {
+            of_schedules(
+                &sound(&json!({ "schedules": [schedule] })),
+                Timestamp::UNIX_EPOCH,
+            )
+        };
+        assert!(warnings(&schedule)[0].contains("write retry: {limit: 3}"));
+        schedule["retry"] = json!({ "limit": 3 });
+        assert_eq!(warnings(&schedule), [""; 0]);
     }
 
     #[test]
