@@ -28,13 +28,9 @@ pub(super) fn advice(planned: &ValidatedCluster, observed: &ObservedState) -> Ve
             && schedule.target.role().is_none()
             && schedule.on_interrupt != OnInterrupt::Retry
         {
-            let limit = match schedule.target {
-                Target::Command(_) => "app.drain.pause".to_owned(),
-                _ => format!("the pod's terminationGracePeriodSeconds, {grace} s"),
-            };
             let text = format!(
-                "a deploy ends a run after {limit}, whatever its timeout is: if it is safe to \
-                 repeat, write onInterrupt: Retry"
+                "a deploy ends a run after the pod's terminationGracePeriodSeconds, {grace} s, \
+                 whatever its timeout is: if it is safe to repeat, write onInterrupt: Retry"
             );
             add(
                 if schedule.retry.limit == 0 {
