@@ -29,6 +29,9 @@ const SUPERVISE_MS = 5000;
 /** Interval between two checks whether it asks for a restart. */
 const RESTART_POLL_MS = 1000;
 
+/** The operator knows from this code that the app has not crashed. `crates/plan/src/pod_fault.rs` has it too. */
+const RESTART_EXIT_CODE = 119;
+
 /** Interval between two lines about the wait. */
 const REMIND_MS = 60000;
 
@@ -83,7 +86,7 @@ function waitForMigrations(main, tasks) {
     }
     if (waited % RESTART_POLL_MS === 0 && wantsRestart()) {
       log('the container restarts, so that its startup probe cannot end the next attempt at a startup task');
-      process.exit(1);
+      process.exit(RESTART_EXIT_CODE);
     }
     if (waited % REMIND_MS === 0)
       log(`the app waits for ${tasks.join(', ')}, before ${program} starts; cabloy status shows how far that is`);

@@ -50,6 +50,9 @@ const NORMAL_WAITS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 /// A runtime reports the end by a signal as this exit code plus the signal's number.
 const SIGNAL_BASE: i32 = 128;
 
+/// Exit code with which `preload/runner/hold.cjs` restarts its container, to reset the startup probe in a long wait.
+const HOLD_RESTART_EXIT_CODE: i32 = 119;
+
 /// Exit codes of a container that kubelet stops: it handles SIGTERM, dies of it, or gets SIGKILL.
 const STOP_CODES: [i32; 3] = [0, SIGNAL_BASE + 15, SIGNAL_BASE + 9];
 
@@ -478,7 +481,7 @@ fn cannot_start(
     }
 }
 
-/// Returns the last end of a container.
+/// Returns the last end of a container, unless our hold has ended it before the app started.
 #[must_use]
 pub fn last_end(container: &ContainerStatus) -> Option<&ContainerStateTerminated> {
     container
@@ -486,6 +489,7 @@ pub fn last_end(container: &ContainerStatus) -> Option<&ContainerStateTerminated
         .iter()
         .chain(&container.last_state)
         .find_map(|state| state.terminated.as_ref())
+        .filter(|end| end.exit_code != HOLD_RESTART_EXIT_CODE)
 }
 
 pub(crate) fn is_oom_kill(end: &ContainerStateTerminated) -> bool {

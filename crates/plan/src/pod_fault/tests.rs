@@ -458,3 +458,21 @@ fn the_short_line_is_a_whole_sentence_also_if_the_reason_stands_in_its_middle() 
         assert_eq!(fault.line(), format!("pod web-0: {expected}"));
     }
 }
+
+#[test]
+fn a_restart_by_the_hold_is_no_fault_of_the_app() {
+    let constant = format!("RESTART_EXIT_CODE = {HOLD_RESTART_EXIT_CODE};");
+    assert!(include_str!("../../../../preload/runner/hold.cjs").contains(&constant));
+    for (code, is_fault) in [(HOLD_RESTART_EXIT_CODE, false), (1, true)] {
+        let end = json!({"exitCode": code, "startedAt": ago(70), "finishedAt": ago(10)});
+        let running = json!({"running": {"startedAt": ago(5)}});
+        for state in [running, json!({"waiting": {"reason": "CrashLoopBackOff"}})] {
+            let pod = with_container(&json!({
+                "name": "app", "ready": state["running"].is_object(), "restartCount": 2,
+                "state": state, "lastState": {"terminated": end},
+            }));
+            assert_eq!(cause(&pod).is_some(), is_fault, "{code} {state}");
+            assert_eq!(termination_of(&pod, &[], NOW).is_some(), is_fault);
+        }
+    }
+}
