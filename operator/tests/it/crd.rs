@@ -809,11 +809,6 @@ async fn invalid_resources_are_rejected_with_the_field_and_the_fix() {
             "Skip",
         ),
         (
-            schedule(&json!({"catchUp": {"window": "1h"}})),
-            "spec.schedules[0].catchUp.policy",
-            "Required value",
-        ),
-        (
             schedule(&json!({"catchUp": {"window": "8761h", "policy": "All"}})),
             "spec.schedules[0].catchUp.window",
             "at most 8760h",

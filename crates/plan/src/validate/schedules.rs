@@ -125,7 +125,7 @@ fn schedule(
         suspend: suspend.unwrap_or_default(),
         catch_up: resolved_catch_up(catch_up.as_ref()),
         runs_latest: catch_up.as_ref().is_none_or(|written| {
-            written.window.is_none() && written.policy != CatchUpPolicy::None
+            written.window.is_none() && written.policy != Some(CatchUpPolicy::None)
         }),
         // `build` adds it.
         requested_at: None,
@@ -164,7 +164,12 @@ fn resolved_catch_up(catch_up: Option<&CatchUp>) -> agent_config::CatchUp {
         None => default,
         Some(CatchUp { window, policy }) => agent_config::CatchUp {
             window_ms: window.map_or(default.window_ms, Duration::as_millis),
-            policy: *policy,
+            policy: match (policy, window) {
+                (Some(policy), _) => *policy,
+                // As with `startingDeadlineSeconds` of a CronJob. `All` could start thousands of runs at once.
+                (None, Some(_)) => CatchUpPolicy::Latest,
+                (None, None) => default.policy,
+            },
         },
     }
 }

@@ -1312,3 +1312,17 @@ fn a_generic_app_is_warned_of_a_role_that_resembles_queue() {
         assert_eq!(warnings(roles.clone()), [""; 0], "{roles}");
     }
 }
+
+#[test]
+fn a_window_without_a_policy_runs_the_latest_tick_within_it() {
+    let resolved = |catch_up: Value| {
+        let target = json!({ "http": { "path": "/" } });
+        let schedule = json!({ "name": "a", "every": "1m", "catchUp": catch_up, "target": target });
+        sound(&json!({ "schedules": [schedule] })).schedules
+    };
+    assert_eq!(
+        resolved(json!({ "window": "1h" })),
+        resolved(json!({ "window": "1h", "policy": "Latest" }))
+    );
+    assert_eq!(resolved(json!({})), resolved(json!({ "policy": "All" })));
+}
