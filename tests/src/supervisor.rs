@@ -24,6 +24,7 @@ use anyhow::Context as _;
 use http::Request;
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::{Api, Client};
+use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
@@ -35,7 +36,7 @@ use crate::client::client;
 use crate::forward::Forward;
 use crate::tools::{NodeTools, Tools};
 use cabloy_testkit::cache::progress;
-use cabloy_testkit::process::Process;
+use cabloy_testkit::process::{self, Process};
 use cabloy_testkit::wait::try_until;
 use control_plane::{API_SERVER, Addresses, ControlPlane};
 use exec::ExecContext;
@@ -180,8 +181,18 @@ struct Cluster {
 impl Cluster {
     /// Does the supervisor's part of [`RESTART_API_SERVER`].
     async fn restart_api_server(&mut self) -> anyhow::Result<()> {
-        self.processes
-            .retain(|process| process.name() != API_SERVER);
+        let is_server = |process: &mut Process| process.name() == API_SERVER;
+        for mut former in self.processes.extract_if(.., is_server).collect::<Vec<_>>() {
+            // On a node, the server is a child of nsenter, which ends after it.
+            let pid = former.pid();
+            let children = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children"));
+            let server = children.ok().and_then(|pids| pids.trim().parse().ok());
+            process::signal(server.unwrap_or(pid), Signal::KILL);
+            try_until("the end of the API server", START_TIMEOUT, async || {
+                former.exited()
+            })
+            .await?;
+        }
         // A command can be started only once.
         let mut command = Command::new(self.api_server.get_program());
         let variables = self.api_server.get_envs();
