@@ -212,8 +212,9 @@ impl AgentPoller {
                 let token = token_of(&target, &resources);
                 let permits = Arc::clone(&permits);
                 let task = async move {
-                    let _permit = permits.acquire(&target.cluster.0).await;
-                    let answer = poll(target.address, token.as_ref()).await;
+                    // Thousands of polls may wait, so each takes its memory only when it starts.
+                    let work = async { Box::pin(poll(target.address, token.as_ref())).await };
+                    let answer = permits.run(&target.cluster.0, work).await;
                     let jitter = rand::rng().random_range(0.8..1.2);
                     let now = Instant::now();
                     let has_changed = agents.queue.lock().record(&target, answer, now, jitter);

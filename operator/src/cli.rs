@@ -1,6 +1,6 @@
 //! Command line of the operator.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use cabloy_model::names::{DEFAULT_AGENT_IMAGE, DEFAULT_AGENT_RESOURCES};
@@ -25,6 +25,9 @@ use crate::{
     metrics::Metrics,
     permits::Permits,
 };
+
+/// Time for the open reconciliations at a shutdown. No other replica works until this one has released the Lease.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs `CabloyJS` apps on Kubernetes.
 #[derive(Debug, Parser)]
@@ -263,11 +266,7 @@ impl Run {
             };
             tracing::info!("the operator ends: running reconciliations are finished");
             shutdown.cancel();
-            while let Some(exit) = tasks.join_next().await {
-                if let Err(error) = exit.unwrap_or_else(|panic| Err(panic.into())) {
-                    tracing::warn!(error = format!("{error:#}"), "a task fails during shutdown");
-                }
-            }
+            finish(&mut tasks).await;
             ended
         };
         let Some(mut lease) = lease else {
@@ -275,12 +274,29 @@ impl Run {
         };
         let ended = tokio::select! {
             ended = work => ended,
-            // The Lease is lost, and another replica may start now. So exit at once, without finishing the running
-            // reconciliations.
-            () = lease.keep() => return Err(anyhow::anyhow!("the Lease could not be renewed")),
+            // The Lease is lost, and another replica may start now. So the running reconciliations must not finish.
+            () = lease.keep() => {
+                anyhow::ensure!(!shutdown.is_cancelled(), "the Lease could not be renewed");
+                return Err(lease.stand_by()).context("the operator cannot stand by");
+            }
         };
         lease.release().await;
         ended
+    }
+}
+
+/// Waits for the tasks during a shutdown, and aborts those that take too long.
+async fn finish(tasks: &mut JoinSet<anyhow::Result<()>>) {
+    let all = async {
+        while let Some(exit) = tasks.join_next().await {
+            if let Err(error) = exit.unwrap_or_else(|panic| Err(panic.into())) {
+                tracing::warn!(error = format!("{error:#}"), "a task fails during shutdown");
+            }
+        }
+    };
+    if tokio::time::timeout(SHUTDOWN_TIMEOUT, all).await.is_err() {
+        tracing::warn!("ends before all reconciliations are finished");
+        tasks.shutdown().await;
     }
 }
 

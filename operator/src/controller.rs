@@ -88,7 +88,6 @@ async fn reconcile_steps(
     identity: &ClusterRef,
     context: &Context,
 ) -> Result<Action, Error> {
-    context.stores.ready().await.map_err(|_| Error::Stopped)?;
     let client = &context.shared.client;
 
     let finalizer_removed = former::remove_finalizer(client, &resource.metadata).await;

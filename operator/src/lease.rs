@@ -6,7 +6,7 @@
 //! - Each write requires the resource version that was read.
 //! - A holder that cannot renew in time stops before another replica may start.
 
-use std::time::Duration;
+use std::{io, os::unix::process::CommandExt as _, process::Command, time::Duration};
 
 use jiff::Timestamp;
 use k8s_openapi::{
@@ -34,6 +34,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// Timeout of one request. After a lost answer, the holder still has time for another attempt.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
+/// Variable with which [`LeaseLock::stand_by`] passes on the name of the holder.
+const HOLDER_VARIABLE: &str = "CABLOY_LEASE_HOLDER";
+
 /// Lease, as seen by one replica.
 pub struct LeaseLock {
     api: Api<Lease>,
@@ -50,7 +53,8 @@ impl LeaseLock {
     #[must_use]
     pub fn new(client: Client, namespace: &str, name: &str) -> Self {
         let pod = std::env::var("HOSTNAME").unwrap_or_default();
-        let holder = format!("{pod}_{:08x}", rand::rng().random::<u32>());
+        let holder = std::env::var(HOLDER_VARIABLE)
+            .unwrap_or_else(|_| format!("{pod}_{:08x}", rand::rng().random::<u32>()));
         Self {
             api: Api::namespaced(with_deadline(client, REQUEST_TIMEOUT), namespace),
             namespace: namespace.to_owned(),
@@ -101,6 +105,22 @@ impl LeaseLock {
                     tracing::warn!(lease = self.name, %error, "the Lease cannot be renewed");
                 }
             }
+        }
+    }
+
+    /// Stops all work at once after the Lease is lost, by replacing this process with a new candidate. It returns only
+    /// if that fails.
+    ///
+    /// An exit would do the same. But after repeated outages of the API server, kubelet would delay the restart for
+    /// minutes, and a candidate with a new name would then wait for its own Lease to expire.
+    pub fn stand_by(&self) -> io::Error {
+        tracing::warn!(lease = self.name, "has lost the Lease, and stands by");
+        match std::env::current_exe() {
+            Ok(program) => Command::new(program)
+                .args(std::env::args_os().skip(1))
+                .env(HOLDER_VARIABLE, &self.holder)
+                .exec(),
+            Err(error) => error,
         }
     }
 

@@ -38,21 +38,17 @@ pub enum Fault {
 pub enum Scope {
     /// All of them.
     All,
-    /// Those for a kind, such as `configmaps`.
-    Kind(&'static str),
-    /// Those for the objects of a namespace.
-    Namespace(String),
+    /// Those whose path has this part, such as a kind or a namespace.
+    Path(String),
     /// Those that change an object by a patch.
     Patches,
 }
 
 impl Scope {
     fn covers(&self, request: &Request) -> bool {
-        let mut segments = request.uri().path().split('/');
         match self {
             Self::All => true,
-            Self::Kind(kind) => segments.any(|segment| segment == *kind),
-            Self::Namespace(name) => segments.any(|segment| segment == name),
+            Self::Path(part) => request.uri().path().contains(part),
             Self::Patches => request.method() == "PATCH",
         }
     }

@@ -24,17 +24,18 @@ use kube::{
     core::PartialObjectMeta,
     runtime::{
         events::{Event, EventType},
-        reflector::Store,
+        reflector::{ObjectRef, Store},
     },
 };
 use parking_lot::Mutex;
 use serde_json::json;
+use tokio::task::{AbortHandle, JoinSet};
 use tracing::{Instrument as _, Span};
 
 use crate::{
     agent_poller::AgentPoller,
     controller::{
-        Error,
+        Error, OperatorContext,
         apply::{
             self, WriteCache, config_maps,
             removal::{Release, Removed},
@@ -150,9 +151,17 @@ impl Orphan {
     }
 }
 
+/// What deleted resources have left in one namespace.
+#[derive(Default)]
+struct Leftovers {
+    orphans: Vec<Orphan>,
+    config_maps: Vec<(ClusterRef, String)>,
+}
+
 /// Removes objects and fields that deleted resources leave behind.
 pub struct Cleanup {
     pub client: Client,
+    pub shared: Arc<OperatorContext>,
     pub stores: Stores,
     pub agents: AgentPoller,
     /// Resources that exist or have existed.
@@ -163,30 +172,38 @@ pub struct Cleanup {
 }
 
 impl Cleanup {
-    /// Cleans up until the watches end.
+    /// Cleans up until the watches end. Each namespace has its own task, so that one whose requests hang or fail delays
+    /// no other.
     pub async fn run(self) {
-        while self.stores.ready().await.is_ok() {
-            let interval = if self.clean_up().await {
-                INTERVAL
-            } else {
-                RETRY_INTERVAL
-            };
-            tokio::time::sleep(interval).await;
+        let cleanup = Arc::new(self);
+        let mut tasks = JoinSet::new();
+        let mut busy = HashMap::<String, AbortHandle>::new();
+        while cleanup.stores.ready().await.is_ok() {
+            while tasks.try_join_next().is_some() {}
+            busy.retain(|_, task| !task.is_finished());
+            for (namespace, leftovers) in cleanup.leftovers() {
+                if busy.contains_key(&namespace) {
+                    continue;
+                }
+                let work = Arc::clone(&cleanup).clean_up(namespace.clone(), leftovers);
+                busy.insert(namespace, tasks.spawn(work.in_current_span()));
+            }
+            tokio::time::sleep(INTERVAL).await;
         }
         tracing::debug!("stops: the watches have ended");
     }
 
-    /// Cleans up once. Returns whether everything succeeded.
-    async fn clean_up(&self) -> bool {
-        let mut is_done = true;
-        let clusters = self.stores.clusters.state();
-        let orphans = orphans(&self.stores, &clusters);
+    /// Returns what deleted resources have left, by namespace.
+    fn leftovers(&self) -> HashMap<String, Leftovers> {
+        let orphans = orphans(&self.stores, &self.stores.clusters.state());
         if orphans.is_empty() {
             self.seen
                 .0
                 .lock()
                 .retain(|_, seen| Timestamp::now().duration_since(seen.at) < RESTORE_TIME);
         }
+
+        let mut all = HashMap::<String, Leftovers>::new();
         for orphan in orphans {
             let last_seen = self.seen.get(&orphan.cluster).map(|seen| seen.at);
             let is_claimed = !orphan.cluster.uid.is_empty();
@@ -194,28 +211,55 @@ impl Cleanup {
                 tracing::debug!(workload = %orphan.workload, "waits for the resource: it may come");
                 continue;
             }
-            if let Err(error) = self
-                .release(&orphan)
-                .instrument(cleanup_span(&orphan.cluster))
-                .await
-            {
-                is_done = false;
+            let leftovers = all.entry(orphan.cluster.namespace.clone()).or_default();
+            leftovers.orphans.push(orphan);
+        }
+        for (cluster, name) in unused_config_maps(&self.stores, &self.seen) {
+            let leftovers = all.entry(cluster.namespace.clone()).or_default();
+            leftovers.config_maps.push((cluster, name));
+        }
+        all
+    }
+
+    /// Cleans up one namespace. After a failure, it ends only when the next attempt is due.
+    async fn clean_up(self: Arc<Self>, namespace: String, leftovers: Leftovers) {
+        let OperatorContext {
+            permits, metrics, ..
+        } = &*self.shared;
+        let mut has_failed = false;
+        for orphan in leftovers.orphans {
+            let release = Box::pin(self.release(&orphan)).instrument(cleanup_span(&orphan.cluster));
+            if let Err(error) = permits.run(&namespace, release).await {
+                has_failed = true;
                 self.report(&orphan, &error);
             }
         }
-        for (cluster, name) in unused_config_maps(&self.stores, &self.seen) {
-            let deletion = config_maps::delete(&self.client, &cluster, &name);
-            if let Err(error) = deletion.instrument(cleanup_span(&cluster)).await {
-                is_done = false;
+        for (cluster, name) in leftovers.config_maps {
+            let deletion = async {
+                // While this task has waited, somebody may have created the resource again.
+                let resource = ObjectRef::new(&cluster.name).within(&namespace);
+                if self.stores.clusters.get(&resource).is_some() {
+                    return Ok(());
+                }
+                config_maps::delete(&self.client, &cluster, &name)
+                    .await
+                    .map(drop)
+            };
+            let deletion = deletion.instrument(cleanup_span(&cluster));
+            if let Err(error) = permits.run(&namespace, deletion).await {
+                has_failed = true;
                 tracing::warn!(
                     cluster = cluster.name,
-                    namespace = cluster.namespace,
+                    namespace,
                     %error,
                     "a ConfigMap of a deleted resource stays"
                 );
             }
         }
-        is_done
+        if has_failed {
+            metrics.record_failure("Cleanup");
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
     }
 
     async fn release(&self, orphan: &Orphan) -> Result<(), Error> {

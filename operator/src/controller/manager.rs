@@ -75,6 +75,7 @@ pub async fn run(
     let publishing = tokio::spawn(publishing);
     let cleaning = Cleanup {
         client,
+        shared: shared.clone(),
         stores: stores.clone(),
         agents: agents.clone(),
         seen,
@@ -92,8 +93,11 @@ pub async fn run(
         agents: agents.clone(),
         shared: shared.clone(),
     });
-    let counting = report_readiness_and_metrics(context.clone(), namespace)
-        .instrument(tracing::info_span!("metrics"));
+    let counting = futures::future::join(
+        report_readiness_and_metrics(context.clone(), namespace.clone()),
+        watch_progress(context.clone(), namespace),
+    )
+    .instrument(tracing::info_span!("metrics"));
 
     // kube's controller waits for its first list even during a shutdown. This future ends if the shutdown comes before
     // the lists are read, so that the operator can exit.
@@ -132,7 +136,7 @@ pub async fn run(
         () = reconciling => {}
         () = abandoned => {}
         () = polling => {}
-        () = counting => {}
+        ((), ()) = counting => {}
         () = cleaning => {}
         () = resyncing => {}
     }
@@ -163,7 +167,6 @@ async fn report_readiness_and_metrics(context: Arc<Context>, namespace: Option<S
 
     loop {
         count_resources(&context, namespace.as_deref());
-        report_progress(&context, namespace.as_deref());
         tokio::time::sleep(COUNT_INTERVAL).await;
     }
 }
@@ -196,14 +199,19 @@ async fn reconcile(resource: Arc<StoredCluster>, context: Arc<Context>) -> Resul
     }
 
     context.state(&identity).open_since = Some(Instant::now());
-    let _permit = context.shared.permits.acquire(&identity.namespace).await;
-    tracing::debug!("the reconciliation starts");
-    let started = Instant::now();
-    let result = Box::pin(reconcile_steps(&resource, &identity, &context)).await;
+    // Without its rights in a namespace, the operator waits here for good. It must hold no permit meanwhile.
+    context.stores.ready().await.map_err(|_| Error::Stopped)?;
+    let work = async {
+        tracing::debug!("the reconciliation starts");
+        let started = Instant::now();
+        let result = Box::pin(reconcile_steps(&resource, &identity, &context)).await;
+        (result, started.elapsed())
+    };
+    let (result, duration) = context.shared.permits.run(&identity.namespace, work).await;
     context
         .shared
         .metrics
-        .record_reconcile(started.elapsed(), result.as_ref().err().map(Error::reason));
+        .record_reconcile(duration, result.as_ref().err().map(Error::reason));
     let failures = {
         let pace = &mut context.state(&identity).pace;
         let now = Instant::now();
@@ -215,7 +223,7 @@ async fn reconcile(resource: Arc<StoredCluster>, context: Arc<Context>) -> Resul
         pace.failures
     };
     match &result {
-        Ok(_) => tracing::debug!(duration = ?started.elapsed(), "reconciled"),
+        Ok(_) => tracing::debug!(?duration, "reconciled"),
         Err(error) => {
             tracing::warn!(reason = error.reason(), %error, failures, "could not be reconciled");
             // A retry usually succeeds. During a rollout, other controllers often write first.
@@ -276,6 +284,14 @@ fn count_resources(context: &Context, namespace: Option<&str>) {
     context
         .resources()
         .retain(|uid, _| existing.contains(uid.as_str()));
+}
+
+/// Reports the progress forever, also while the lists cannot be read.
+async fn watch_progress(context: Arc<Context>, namespace: Option<String>) {
+    loop {
+        report_progress(&context, namespace.as_deref());
+        tokio::time::sleep(COUNT_INTERVAL).await;
+    }
 }
 
 /// Reports for how long the oldest reconciliation has been open, with its wait for a permit.

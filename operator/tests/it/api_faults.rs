@@ -8,11 +8,12 @@ use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::program;
 use cabloy_testkit::wait::until;
 use cabloy_tests::api_proxy::{ApiProxy, Fault, Scope};
+use cabloy_tests::cluster::{Cluster, Shape};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
 use crate::cli::cabloy;
-use crate::harness::{Operator, SOON, Stage, deployment, resource, shop, text};
+use crate::harness::{Operator, SOON, Stage, crd, deployment, install, resource, shop, text};
 
 const FAULTS: [Fault; 3] = [Fault::Throttled, Fault::Silence, Fault::HalfAnswer];
 
@@ -91,7 +92,7 @@ async fn resources_that_appear_during_a_restart_of_the_api_server_are_applied() 
 async fn events_that_get_no_answer_delay_no_status() {
     join_all(FAULTS.map(async |fault| {
         let (stage, proxy) = behind_proxy("no-events", &[]).await;
-        proxy.inject(fault, Scope::Kind("events"));
+        proxy.inject(fault, Scope::Path("events".into()));
         create_apps(&stage, 2).await;
         await_hits(&proxy, 1).await;
         await_applied(&stage, 2, SOON).await;
@@ -110,7 +111,7 @@ async fn a_namespace_whose_requests_fail_delays_no_other_and_is_applied_afterwar
         create_apps(&slow, 1).await;
         await_applied(&slow, 1, SOON).await;
 
-        proxy.inject(fault, Scope::Namespace(slow.namespace.to_string()));
+        proxy.inject(fault, Scope::Path(slow.namespace.to_string()));
         create_apps(&slow, MANY).await;
         await_hits(&proxy, 6).await;
         create_apps(&stage, 1).await;
@@ -125,10 +126,97 @@ async fn a_namespace_whose_requests_fail_delays_no_other_and_is_applied_afterwar
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "e2e"]
+async fn namespaces_whose_lists_cannot_be_read_hold_no_permit_and_the_metric_shows_them() {
+    let mut unreadable = Stage::set("no-lists").await;
+    let mut stage = Stage::set("lists").await;
+    unreadable.operator.process.kill();
+    stage.operator.process.kill();
+    create_apps(&unreadable, MANY).await;
+    let proxy = ApiProxy::start(stage.cluster).await.unwrap();
+    let path = format!("{}/controllerrevisions", &*unreadable.namespace);
+    proxy.inject(Fault::Throttled, Scope::Path(path));
+    let options = [
+        "--concurrency=1",
+        "--watch-namespace",
+        &unreadable.namespace,
+    ];
+    stage.operator =
+        Operator::start_as(proxy.kubeconfig(), &stage.namespace, "1.0.0", &options).await;
+
+    create_apps(&stage, 1).await;
+    await_applied(&stage, 1, SOON).await;
+    until("the wait in the metric", SOON, async || {
+        let metrics = stage.operator.get("/metrics").await;
+        let seconds = metrics
+            .lines()
+            .filter(|line| line.starts_with("cabloy_operator_longest_open_reconcile_seconds"))
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
+            .fold(0.0, f64::max);
+        (seconds > 5.0).then_some(()).ok_or(metrics)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn a_cleanup_that_hangs_delays_that_of_no_other_namespace() {
+    // Only an operator for all namespaces has one cleanup for both, and that would disturb the other tests.
+    let cluster: &'static Cluster =
+        Box::leak(Box::new(Cluster::start(Shape::ControlPlane).unwrap()));
+    install(cluster, &crd()).await;
+    let proxy = ApiProxy::start(cluster).await.unwrap();
+    let set = async |name: &str, scope: &str| {
+        let operator = Operator::start_as(proxy.kubeconfig(), scope, "1.0.0", &[]).await;
+        let stage = Stage::new(cluster, cluster.namespace(name).await, operator).await;
+        create_apps(&stage, 1).await;
+        await_applied(&stage, 1, SOON).await;
+        stage
+    };
+    let stage = set("cleanup", "").await;
+    let slow = set("slow-cleanup", "default").await;
+
+    proxy.inject(Fault::Silence, Scope::Path(slow.namespace.to_string()));
+    slow.kubectl(&["delete", "cabloycluster", "app-0"]).await;
+    await_hits(&proxy, 1).await;
+    stage.delete("app-0").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
+async fn the_holder_of_the_lease_outlasts_an_outage_and_keeps_its_name() {
+    let mut stage = Stage::set("lease-outage").await;
+    let proxy = ApiProxy::start(stage.cluster).await.unwrap();
+    let lease = format!("--lease={}/operator", &*stage.namespace);
+    stage.operator.process.kill();
+    stage.operator =
+        Operator::start_as(proxy.kubeconfig(), &stage.namespace, "1.0.0", &[&lease]).await;
+    create_apps(&stage, 1).await;
+    await_applied(&stage, 1, SOON).await;
+    let holder = stage.get("lease", "operator").await["spec"]["holderIdentity"].take();
+
+    proxy.inject(Fault::Unavailable, Scope::All);
+    until("the operator to stand by", SOON, async || {
+        stage
+            .operator
+            .process
+            .log_tail(5)
+            .contains("cannot be acquired")
+    })
+    .await;
+    proxy.heal();
+    create_apps(&stage, 2).await;
+    await_applied(&stage, 2, SOON).await;
+    assert_eq!(stage.operator.process.exited(), None);
+    let lease = stage.get("lease", "operator").await;
+    assert_eq!(lease["spec"]["holderIdentity"], holder);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "e2e"]
 async fn a_watch_that_fails_or_hangs_is_replaced() {
     join_all(FAULTS.map(async |fault| {
         let (stage, proxy) = behind_proxy("lost-watch", &[]).await;
-        proxy.inject(fault, Scope::Kind("cabloyclusters"));
+        proxy.inject(fault, Scope::Path("cabloyclusters".into()));
         proxy.lose_watches();
         await_hits(&proxy, 1).await;
         create_apps(&stage, 1).await;
@@ -161,7 +249,7 @@ async fn the_command_ends_with_the_cause_directly_and_through_kubectl() {
         .flat_map(|fault| ways.map(|way| (*fault, way)));
     join_all(cases.map(async |(fault, arguments)| {
         let proxy = ApiProxy::start(stage.cluster).await.unwrap();
-        proxy.inject(fault, Scope::Kind("cabloyclusters"));
+        proxy.inject(fault, Scope::Path("cabloyclusters".into()));
         let command = cabloy(proxy.kubeconfig(), &stage.namespace, arguments, "");
         let answer = tokio::time::timeout(AFTER_DEADLINES, command)
             .await

@@ -13,13 +13,14 @@ use tokio::sync::mpsc;
 use tracing::{Instrument as _, Span};
 
 use super::truncate_note;
-use crate::api_client::with_deadline;
+use crate::{api_client::with_deadline, permits::Permits};
 
-/// Maximum number of Events that wait. A thousand new resources have about this many.
-const MAX_WAITING: usize = 5_000;
+/// Maximum number of Events in the queue, and of those that wait for a permit. A thousand new resources fill both.
+const MAX_WAITING: usize = 2_500;
 
-/// Maximum number of concurrent requests.
+/// Maximum number of concurrent requests, and of those for one namespace.
 const CONCURRENCY: usize = 16;
+const CONCURRENCY_PER_NAMESPACE: usize = 8;
 
 /// Timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,16 +39,22 @@ impl Publisher {
         let recorder = Recorder::new(with_deadline(client.clone(), TIMEOUT), reporter);
         let (sender, mut queue) = mpsc::channel::<(Event, ObjectReference, Span)>(MAX_WAITING);
         let events = stream::poll_fn(move |task| queue.poll_recv(task));
-        let work = events.for_each_concurrent(CONCURRENCY, move |(event, regarding, span)| {
-            let recorder = recorder.clone();
-            async move {
-                if let Err(error) = recorder.publish(&event, &regarding).await {
+        let permits = Permits::new(CONCURRENCY, CONCURRENCY_PER_NAMESPACE);
+        let work = async move {
+            let send = async |event: Event, regarding: ObjectReference| {
+                let namespace = regarding.namespace.as_deref().unwrap_or_default();
+                let publish = async { Box::pin(recorder.publish(&event, &regarding)).await };
+                if let Err(error) = permits.run(namespace, publish).await {
                     let reason = &event.reason;
                     tracing::warn!(%error, reason, "an Event could not be published");
                 }
-            }
-            .instrument(span)
-        });
+            };
+            events
+                .for_each_concurrent(MAX_WAITING, |(event, regarding, span)| {
+                    send(event, regarding).instrument(span)
+                })
+                .await;
+        };
         (Self(sender), work)
     }
 
