@@ -176,7 +176,7 @@ async fn run_steps(
         }
     }
     observed.over_removal_limit = workloads_over_removal_limit(context, identity, &observed);
-    let before = status_writer::last_status(context, identity, resource.status.as_ref());
+    let before = status_writer::last_status(context, identity, resource);
     // Somebody may delete the agents' file. Reuse the token from the status then, so that scripts with it still work.
     let known_token = before
         .as_ref()

@@ -31,6 +31,14 @@ pub struct OperatorContext {
     pub permits: Permits,
 }
 
+/// The operator's last write of a status.
+pub(super) struct StatusWrite {
+    pub status: Serialized<CabloyClusterStatus>,
+    /// Resource version after the write.
+    pub version: Option<u64>,
+    pub at: Instant,
+}
+
 /// State of a resource between its reconciliations.
 #[derive(Default)]
 pub(super) struct ResourceState {
@@ -39,8 +47,7 @@ pub(super) struct ResourceState {
     pub open_since: Option<Instant>,
     /// Last generation that was checked against the schema, and its errors.
     pub schema_errors: Option<(i64, Vec<ValidationError>)>,
-    /// Status that was last written, and the time of the write.
-    pub last_status: Option<(Serialized<CabloyClusterStatus>, Instant)>,
+    pub last_write: Option<StatusWrite>,
     /// All open problems. A condition names only its worst one.
     pub problems: Vec<cabloy_model::problem::ProblemKind>,
     /// Failures that Events have reported. `None` before the first reconciliation.

@@ -11,7 +11,7 @@ use kube::{Client, Resource};
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-use super::context::Context;
+use super::context::{Context, StatusWrite};
 use super::events::{self, FailureEvent, ReportedFailures, change_event};
 use super::requeue::{Requeue, requeue_for};
 use super::status::{self, ConditionChange, NotReconciled};
@@ -71,7 +71,7 @@ pub(super) async fn update_status(
     context: &Context,
 ) -> Result<Requeue, Error> {
     context.state(identity).pace.pods = observed.pods.len();
-    let before = last_status(context, identity, cluster.status.as_ref());
+    let before = last_status(context, identity, cluster);
     // After a restart of the operator, the old status stays valid until an agent has answered.
     if before.is_some() && status::awaits_agents(observed) {
         return Ok(Requeue::new(
@@ -96,18 +96,35 @@ pub(super) async fn update_status(
     write_status(identity, status, changes, before, context).await
 }
 
-/// Returns the status that was last written, because the watch may not have received it yet.
+/// Returns the status that the resource has. Until the watch has received our last write, that is the written one.
 pub(super) fn last_status(
     context: &Context,
     identity: &ClusterRef,
-    seen: Option<&CabloyClusterStatus>,
+    resource: &StoredCluster,
 ) -> Option<CabloyClusterStatus> {
+    let seen = version_of(resource);
     let resources = context.resources();
     resources
         .get(&identity.uid)
-        .and_then(|state| state.last_status.as_ref())
-        .and_then(|(status, _)| status.get())
-        .or_else(|| seen.filter(|status| status.is_written()).cloned())
+        .and_then(|state| state.last_write.as_ref())
+        .filter(|write| {
+            write
+                .version
+                .zip(seen)
+                .is_none_or(|(written, seen)| seen <= written)
+        })
+        .and_then(|write| write.status.get())
+        .or_else(|| {
+            resource
+                .status
+                .clone()
+                .filter(CabloyClusterStatus::is_written)
+        })
+}
+
+/// Returns the resource version, which grows with each write.
+fn version_of(resource: &StoredCluster) -> Option<u64> {
+    resource.metadata.resource_version.as_ref()?.parse().ok()
 }
 
 /// Writes the status and publishes its Events, unless nothing has changed or the last write is too recent.
@@ -126,7 +143,7 @@ async fn write_status(
     let last = context
         .resources()
         .get(&identity.uid)
-        .and_then(|state| state.last_status.as_ref().map(|(_, at)| *at));
+        .and_then(|state| Some(state.last_write.as_ref()?.at));
     let remaining = last.map_or(Duration::ZERO, |last| {
         interval.saturating_sub(last.elapsed())
     });
@@ -161,11 +178,14 @@ async fn write_status(
         publish(identity, event, context);
     }
 
-    patch_status(&context.shared.client, identity, &status).await?;
+    let version = patch_status(&context.shared.client, identity, &status).await?;
     status_log::changed_conditions(before.as_ref(), &status);
     context.shared.metrics.record_writes("status", 1);
-    let status = Serialized::new(&status);
-    context.state(identity).last_status = Some((status, Instant::now()));
+    context.state(identity).last_write = Some(StatusWrite {
+        status: Serialized::new(&status),
+        version,
+        at: Instant::now(),
+    });
     Ok(requeue)
 }
 
@@ -189,7 +209,7 @@ pub(super) async fn not_reconciled(
     message: &str,
     context: &Context,
 ) -> Result<Requeue, Error> {
-    let before = last_status(context, identity, resource.status.as_ref());
+    let before = last_status(context, identity, resource);
     context.state(identity).problems.clear();
     let now = Timestamp::now();
     let observed = dereference::agents(&context.stores, &context.agents, identity);
@@ -275,11 +295,12 @@ fn publish(identity: &ClusterRef, event: Event, context: &Context) {
     context.events.publish(event, regarding);
 }
 
+/// Returns the resource version after the write.
 async fn patch_status(
     client: &Client,
     identity: &ClusterRef,
     status: &CabloyClusterStatus,
-) -> Result<(), WriteError> {
+) -> Result<Option<u64>, WriteError> {
     let patch = json!({
         "apiVersion": CabloyCluster::api_version(&()),
         "kind": CabloyCluster::kind(&()),
@@ -295,16 +316,16 @@ async fn patch_status(
         )
         .await
     {
-        Ok(_) => {
+        Ok(written) => {
             tracing::debug!("has written the changed status");
-            Ok(())
+            Ok(version_of(&written))
         }
         Err(kube::Error::Api(error)) if error.is_not_found() || error.is_conflict() => {
             tracing::debug!(
                 code = error.code,
                 "drops the status: the resource is deleted or replaced"
             );
-            Ok(())
+            Ok(None)
         }
         Err(error) => Err(WriteError::WriteStatus(Box::new(error))),
     }

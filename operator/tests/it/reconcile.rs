@@ -150,3 +150,21 @@ async fn one_of_two_operators_works_and_the_other_takes_over_when_it_is_killed()
         "the next one need not wait"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_status_that_somebody_has_emptied_is_written_again() {
+    let stage = Stage::set("emptied-status").await;
+    stage.apply(&deployment("web")).await;
+    stage.apply(&shop(&json!({}))).await;
+    stage.await_progress().await;
+    stage.settle("shop").await;
+    let patch = r#"--patch={"status":{"conditions":null}}"#;
+    let resource = ["patch", "cabloycluster", "shop", "--subresource=status"];
+    stage
+        .kubectl(&[&resource[..], &["--type=merge", patch]].concat())
+        .await;
+    stage.reconcile("shop").await;
+    stage
+        .await_condition("shop", "WorkloadsApplied", "True", "Applied")
+        .await;
+}
