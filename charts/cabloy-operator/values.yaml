@@ -38,7 +38,7 @@ replicas: 2
 # Empty: all namespaces.
 watchNamespaces: []
 
-# Maximum number of resources that are reconciled at the same time.
+# Maximum number of resources that are reconciled at the same time. Those that wait for a slow request do not count.
 concurrency: 8
 
 log:

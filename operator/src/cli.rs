@@ -75,7 +75,7 @@ struct Run {
     /// single replica.
     #[arg(long, env = "CABLOY_LEASE", value_parser = lease_name)]
     lease: Option<LeaseName>,
-    /// Maximum number of concurrent reconciliations.
+    /// Maximum number of concurrent reconciliations, without those that wait for a slow request.
     #[arg(
         long,
         env = "CABLOY_CONCURRENCY",

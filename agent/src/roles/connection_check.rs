@@ -370,8 +370,8 @@ async fn verify_keys(
                     objection_to_sharing((&from, &to), &keys.other_prefixes).await?
             {
                 return Ok(Some(message![
-                    "{reason}; give the role a database of its own, or delete such keys on both \
-                     servers"
+                    reason,
+                    "; give the role a database of its own, or delete such keys on both servers"
                 ]));
             }
         }

@@ -252,6 +252,13 @@ impl Message {
         redacted.with_suggestions(self.suggestions().iter().map(Suggestion::redacted))
     }
 
+    /// Returns the message for an Event, which many accounts and exporters read. It has no text of the app, and names no
+    /// tenant.
+    #[must_use]
+    pub fn for_event(&self) -> Self {
+        self.redacted("").without_tenants("(not named here)")
+    }
+
     /// Returns the message with `placeholder` for the names of tenants.
     #[must_use]
     pub fn without_tenants(&self, placeholder: &str) -> Self {

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::message::Message;
 use crate::names::{FORMER_SECRETS_DIR, SECRETS_DIR};
 use crate::object_names::SECRETS_VOLUME;
 use crate::redis_client::RedisClient;
@@ -134,8 +135,9 @@ pub struct EditTest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TestFailure {
-    /// Roles, servers and errors.
-    pub message: String,
+    /// Roles, servers and errors. An error may quote a key of the app.
+    #[serde(flatten)]
+    pub message: Message,
     /// Whether the failure may end by itself, because a server that is still starting fails in this way too.
     #[serde(rename = "mayPass")]
     pub is_transient: bool,

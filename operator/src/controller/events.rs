@@ -8,15 +8,12 @@ mod publisher;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use cabloy_crds::resource::status::{
-    CabloyClusterStatus, NativeSchedulesStatus, RestoredScheduleStatus,
-};
+use cabloy_crds::resource::status::{CabloyClusterStatus, NativeSchedulesStatus};
 use cabloy_model::files::agent_config::Queues;
 use cabloy_model::job_request::{JobAction, JobReceipt, JobRequest};
 use cabloy_model::message;
 use cabloy_model::problem::{Source, Trait};
 use cabloy_model::remedy::{Place, Remedy};
-use cabloy_model::syntax::job_pattern::JobPattern;
 use cabloy_model::syntax::one_line::one_line;
 use kube::runtime::events::{Event, EventType};
 
@@ -184,12 +181,11 @@ pub fn restored_schedules_note(
         return None;
     };
 
-    let RestoredScheduleStatus {
-        queue, key, next, ..
-    } = after.last_restored.as_ref()?;
+    // The queue and the key of a schedule begin with the name of its tenant.
+    let next = &after.last_restored.as_ref()?.next;
     Some(format!(
-        "the app has added lost native schedules again, {count} times: last {key} \
-         of queue {queue}, whose next tick is {next}"
+        "the app has added lost native schedules again, {count} times. The status names the last \
+         one, whose next tick is {next}"
     ))
 }
 
@@ -243,15 +239,8 @@ fn job_event(receipt: &JobReceipt) -> Option<Event> {
         by,
     } = &receipt.request;
     let person = by.as_deref().unwrap_or("an unnamed person");
-    let selector: String = [
-        ("tenant", jobs.tenant.as_deref()),
-        ("job", jobs.id.as_deref()),
-        ("matching", jobs.pattern.as_ref().map(JobPattern::as_str)),
-    ]
-    .into_iter()
-    .filter_map(|(field, value)| Some(format!(", {field} {}", value?)))
-    .collect();
-    let selector = format!("queue {}{selector}", jobs.queue);
+    // The id, the tenant and the error that select jobs are text of the app.
+    let selector = format!("queue {}", jobs.queue);
     let (reason, action, note) = match action {
         JobAction::Remove => {
             let skipped = match receipt.skipped {
@@ -290,7 +279,7 @@ pub fn incident_events(
         let is_incident = kind.source() == Source::Operator && kind.has(Trait::Urgent);
         let mut reported = before.iter().flat_map(|before| &before.problems);
         if is_incident && !reported.any(|known| known.message == finding.message) {
-            let note = finding.message.redacted("").to_string();
+            let note = finding.message.for_event().to_string();
             events.push(change_event(
                 EventType::Warning,
                 kind.to_string(),

@@ -13,7 +13,7 @@ pub(super) fn redis_edit(edit: &RedisEdit) {
     let test = edit.state.test.as_ref();
     if let Some(failure) = test.and_then(|test| test.failure.as_ref()) {
         tracing::debug!(
-            error = failure.message,
+            error = failure.message.as_str(),
             "the Redis edit waits: its test has failed"
         );
     } else {

@@ -181,9 +181,7 @@ async fn in_the_terminal(stage: &Testbed) {
     until("the Event", OPERATOR, async || {
         let events = stage.kubectl(&["events", "--for=cabloycluster/shop"]).await;
         events
-            .contains(&format!(
-                "admin has removed failed jobs: 1 (queue mails, job {id}"
-            ))
+            .contains("admin has removed failed jobs: 1 (queue mails, failed until")
             .then_some(())
             .ok_or(events)
     })
@@ -310,7 +308,7 @@ async fn a_job_that_keeps_ending_the_pods_is_the_first_problem_and_its_command_e
     .await;
     until("the Event", OPERATOR, async || {
         let events = stage.kubectl(&["events", "--for=cabloycluster/shop"]).await;
-        events.contains("admin has cancelled a job that stalls (queue images, job 1)")
+        events.contains("admin has cancelled a job that stalls (queue images)")
     })
     .await;
 }

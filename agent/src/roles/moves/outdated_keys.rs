@@ -16,6 +16,7 @@
 
 use cabloy_model::enums::Framework;
 use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::{message, message::Message};
 
 use super::Mover;
 use super::left_keys::{Listing, list_key};
@@ -269,7 +270,7 @@ impl Mover {
 pub(crate) async fn objection_to_sharing(
     servers: (&OpenServer, &OpenServer),
     other_prefixes: &[String],
-) -> Result<Option<String>, Error> {
+) -> Result<Option<Message>, Error> {
     for list in KnownList::all(servers, "", other_prefixes) {
         if !list.is_shared || !are_related((list.left, Presence::Left), list.other, "").await? {
             continue;
@@ -313,12 +314,12 @@ async fn deleted_on_one_server(
     Ok(differing.map(|index| keys[index].clone()).collect())
 }
 
-fn describe_deleted(key: &[u8]) -> String {
-    format!(
-        "deleted keys can come back, such as {}, because the two databases have each other's keys \
-         from an earlier copy",
-        printable(key)
-    )
+fn describe_deleted(key: &[u8]) -> Message {
+    message![
+        "deleted keys can come back, because the two databases have each other's keys from an \
+         earlier copy"
+    ]
+    .quoting(&printable(key))
 }
 
 /// Returns whether `other` has had all data of `left` since the app has left that server.

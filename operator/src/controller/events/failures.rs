@@ -234,13 +234,13 @@ pub fn without_app_text(
             .find(|report| report.name == schedule.name)
             .and_then(|report| report.results.first());
         schedule.message = Some(match last {
-            Some(run) => run.failure().redacted("").to_string(),
+            Some(run) => run.failure().for_event().to_string(),
             None => "see the status".to_owned(),
         });
     }
     let mut startups = status.startups.clone();
     for task in &mut startups {
-        task.message = task.message.redacted("");
+        task.message = task.message.for_event();
     }
     CabloyClusterStatus {
         schedules,

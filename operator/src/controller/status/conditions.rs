@@ -107,7 +107,7 @@ pub(super) fn condition(
             .into_iter()
             .chain(others)
             .map(|finding| &finding.message);
-        let redacted = messages.clone().map(|message| message.redacted(""));
+        let redacted = messages.clone().map(Message::for_event);
         let note = joined(&redacted.take(MAX_JOINED).collect::<Vec<_>>(), place);
         let draft = draft(
             type_.as_str(),

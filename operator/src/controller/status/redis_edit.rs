@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cabloy_model::message;
 use cabloy_model::{
     names::QUEUE_ROLE, object_names::SKIP_REDIS_TEST, problem::ProblemKind, redis_edit::Blocks,
 };
@@ -75,12 +76,12 @@ pub(super) fn test_finding(validated: &ValidatedCluster, now: Timestamp) -> Opti
     } else {
         ProblemKind::RedisTestFailed
     };
-    let errors = &failure.message[..failure.message.floor_char_boundary(MAX_ERRORS)];
-    let message = format!(
-        "{errors}; {effect}: correct the edit or revert it. It continues by itself when the \
-         connection works, or with the annotation {SKIP_REDIS_TEST}={}",
-        test.id
-    );
+    let id = &test.id;
+    let message = message![
+        failure.message.shortened(MAX_ERRORS),
+        "; {effect}: correct the edit or revert it. It continues by itself when the connection \
+         works, or with the annotation {SKIP_REDIS_TEST}={id}"
+    ];
     Some(Finding::new(kind, message))
 }
 

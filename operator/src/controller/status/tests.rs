@@ -1144,7 +1144,7 @@ fn native_schedules_that_were_restored_are_worth_one_event() {
     );
     let note = restored_schedules_note(Some(&before), &after).unwrap();
     assert!(
-        note.contains("again, 3 times") && note.contains(".shop.s::::3000"),
+        note.contains("again, 3 times") && !note.contains(".shop.s::::3000"),
         "{note}"
     );
     assert_eq!(

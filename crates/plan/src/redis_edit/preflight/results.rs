@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use cabloy_model::{
+    message,
+    message::Message,
     problem::{ProblemKind, Severity},
     redis_edit::{RoleConnection, TestFailure},
     reports::{
@@ -118,20 +120,17 @@ impl<'a> TestResults<'a> {
                 }
                 _ => None,
             };
-            let text = advice.unwrap_or_else(|| error.message.to_string());
+            let text = advice.map_or_else(|| error.message.clone(), Message::from);
             parts
                 .entry((connection.client.server(), text))
                 .or_default()
                 .push(connection.role.as_str());
         }
 
-        let message = parts
-            .iter()
-            .map(|((server, text), roles)| {
-                format!("role {} cannot use {server}: {text}", roles.join(", "))
-            })
-            .collect::<Vec<_>>()
-            .join("; ");
+        let parts = parts.iter().map(|((server, text), roles)| {
+            message!["role ", roles.join(", "), " cannot use {server}: ", text]
+        });
+        let message = Message::join(parts, "; ");
         (!message.is_empty()).then_some(TestFailure {
             message,
             is_transient: may_pass,

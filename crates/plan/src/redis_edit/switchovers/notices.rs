@@ -36,7 +36,7 @@ pub(super) fn end(switchover: &Switchover, finished: &FinishedSwitchover) -> Vec
     let FinishedSwitchover {
         from, to, commit, ..
     } = finished;
-    let summary = finished.summary().redacted("").to_string();
+    let summary = finished.summary().for_event().to_string();
     if commit.pause_ms.is_none() {
         return vec![MoveNotice {
             reason: "MoveAbandoned",

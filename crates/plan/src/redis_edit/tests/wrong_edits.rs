@@ -282,6 +282,21 @@ fn a_failure_names_a_missing_secret_and_whether_it_may_pass() {
 }
 
 #[test]
+fn a_key_in_a_failure_stays_private_also_when_the_failure_is_stored() {
+    let mut world = World::edited("b");
+    world.answer(false, Some("refused"));
+    world.change_answer(|status| {
+        let tests = status.connection_tests.values_mut();
+        for error in tests.filter_map(|test| test.error.as_mut()) {
+            error.message = cabloy_model::message!["it has keys"].quoting("sess:mei");
+        }
+    });
+    let message = &world.failure().unwrap().message;
+    assert!(message.ends_with("it has keys: sess:mei"), "{message:?}");
+    assert!(message.for_event().ends_with("it has keys"), "{message:?}");
+}
+
+#[test]
 fn a_new_agent_that_loads_nothing_without_its_secret_fails_the_test() {
     let mut world = World::new("a").with_tests();
     world.edit_field("/redis", with_password("b"));
