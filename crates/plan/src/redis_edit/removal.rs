@@ -34,8 +34,8 @@ use crate::{
     workload::{LiveWorkload, WorkloadRef, has_name},
 };
 
-/// Key of the kept `ConfigMap` with the [`manifest_digest`] of a workload whose own settings lead away from its data.
-const KEPT_FOR: &str = "kept-for";
+/// Key that the kept `ConfigMap` has if the app's own settings have led away from its data.
+const LEADS_ELSEWHERE: &str = "leads-elsewhere";
 
 /// What happens to the injected fields of a workload.
 #[derive(Clone, Debug, PartialEq)]
@@ -90,13 +90,15 @@ pub fn plan_removal(
 
     let servers = Servers::in_use(&boot, &fields, observed);
     let reports = current_reports(reference, live, observed);
-    let manifest = manifest_digest(live, &fields);
     if live.refuses_injection() {
-        // A workload that has only kept settings has no agent to report. `KEPT_FOR` then shows that the app's own
-        // settings did not lead to its data at the removal, and that its images and variables have not changed since.
-        let kept_for = map.data.as_ref().and_then(|data| data.get(KEPT_FOR));
+        // A workload that has only kept settings has no agent to report, so the report from the removal counts. A
+        // deploy since then may or may not have corrected the app's own settings.
+        let was_elsewhere = map
+            .data
+            .iter()
+            .any(|data| data.contains_key(LEADS_ELSEWHERE));
         let leads_elsewhere =
-            kept_for == Some(&manifest) || reports.iter().any(|report| !report.has_own_settings);
+            was_elsewhere || reports.iter().any(|report| !report.has_own_settings);
         return Ok(match servers {
             Some(servers) if leads_elsewhere => {
                 Removal::EverythingDespiteData(servers.describe(observed))
@@ -125,7 +127,7 @@ pub fn plan_removal(
     let mut settings: Value = serde_json::from_str(&data[BOOT_FILE])?;
     remove_agent(&mut settings, file, &reports, observed);
     if reports.iter().any(|report| !report.has_own_settings) {
-        data.insert(KEPT_FOR.to_owned(), manifest);
+        data.insert(LEADS_ELSEWHERE.to_owned(), "true".to_owned());
     }
     servers.write(&mut settings, &mut data)?;
     data.insert(BOOT_FILE.to_owned(), to_text(&settings)?);
@@ -217,16 +219,6 @@ fn current_reports<'a>(
     } else {
         Vec::new()
     }
-}
-
-/// Returns a digest of what can give the app its own settings: the images and variables that its owner has written.
-fn manifest_digest(live: &LiveWorkload, fields: &InjectedFields) -> String {
-    let mut manifest = live.0.clone();
-    fields.remove_from(&mut manifest);
-    let containers = items_of(&manifest["spec"]["template"]["spec"]["containers"]);
-    let sources =
-        containers.map(|container| ["image", "env", "envFrom"].map(|key| &container[key]));
-    hex(&[json!(Vec::from_iter(sources)).to_string().as_bytes()], 10)
 }
 
 /// Removes the fields that need the agent from `boot.json`. All other fields keep the format of the release that wrote

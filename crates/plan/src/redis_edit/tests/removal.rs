@@ -162,7 +162,7 @@ fn the_advice_names_the_place_of_a_client_that_has_never_followed() {
 }
 
 #[test]
-fn the_own_places_are_kept_and_an_opt_out_warns_until_the_manifest_changes() {
+fn the_own_places_are_kept_and_an_opt_out_warns_also_after_a_deploy() {
     let mut world = World::running(&json!({}));
     let places = json!({ "cache": "image:6379/0" });
     world.preload_reports(&json!({ "ownPlaces": places }));
@@ -180,5 +180,5 @@ fn the_own_places_are_kept_and_an_opt_out_warns_until_the_manifest_changes() {
     kept.fields.add_to(&mut world.live()["spec"]["template"]);
     assert_eq!(world.removal(None), warning);
     world.live()["spec"]["template"]["spec"]["containers"][0]["image"] = json!("shop:2");
-    assert_eq!(world.removal(None), Removal::Everything);
+    assert_eq!(world.removal(None), warning);
 }
