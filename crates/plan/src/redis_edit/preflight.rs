@@ -157,11 +157,14 @@ impl<'a> Edit<'a> {
         let searches = searches(&wanted, &placements);
         // If no agent has an answer from the old server now, as during its restart, keep the last result, and with it
         // `MoveUndecided`. A server that was dead before the edit has no such result, so the app can leave it at once.
-        let asked = std::mem::take(&mut test.undecided);
+        // The question is about the old server, so it also outlasts an edit of the new one.
+        let asked = stored.test.as_ref().map(|last| &last.undecided);
+        test.undecided.clear();
         for ConnectionCheck { connection, .. } in &searches {
             let RoleConnection { role, client } = connection;
             let may_have_keys = results.may_have_keys(connection);
-            if may_have_keys.unwrap_or_else(|| asked.contains_key(role)) {
+            let was_asked = asked.and_then(|asked| asked.get(role)) == Some(&client.server());
+            if may_have_keys.unwrap_or(was_asked) {
                 test.undecided.insert(role.clone(), client.server());
             }
         }

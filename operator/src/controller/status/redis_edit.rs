@@ -104,8 +104,9 @@ fn question(undecided: &BTreeMap<String, String>, validated: &ValidatedCluster) 
     }
     if undecided.contains_key(QUEUE_ROLE) {
         answers.push(format!(
-            "write the start of the jobs' keys in queues.prefix to take the jobs along, such as \
-             bull for BullMQ, or None in redis.roles.{QUEUE_ROLE}.move to leave them"
+            "for jobs of BullMQ or Bull, write their prefix in queues.prefix, such as bull. Jobs of \
+             other libraries cannot move: write None in redis.roles.{QUEUE_ROLE}.move, and let a \
+             worker finish them there"
         ));
     }
     let mut message = format!(

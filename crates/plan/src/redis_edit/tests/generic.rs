@@ -314,6 +314,15 @@ fn a_question_outlasts_the_silence_of_the_agents_and_ends_with_its_answer() {
 }
 
 #[test]
+fn a_question_outlasts_another_target_during_an_outage_of_the_old_server() {
+    let mut world = app(&json!({ "host": "a" }));
+    world.edit_and_search(&json!({ "host": "b" }), Found::Keys);
+    let asked = world.edit_and_search(&json!({ "host": "c" }), Found::Silence);
+    assert_eq!(asked, ["default"]);
+    assert_eq!(world.key("default", "host"), Some("a"));
+}
+
+#[test]
 fn a_question_outlasts_an_outage_of_the_old_server_and_ends_when_that_is_empty() {
     let mut world = app(&json!({ "host": "a" }));
     let redis = json!({ "host": "b" });
