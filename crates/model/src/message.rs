@@ -256,7 +256,8 @@ impl Message {
     /// tenant.
     #[must_use]
     pub fn for_event(&self) -> Self {
-        self.redacted("").without_tenants("(not named here)")
+        const PLACEHOLDER: &str = "(see the status)";
+        self.redacted(PLACEHOLDER).without_tenants(PLACEHOLDER)
     }
 
     /// Returns the message with `placeholder` for the names of tenants.

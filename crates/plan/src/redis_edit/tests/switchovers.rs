@@ -507,7 +507,7 @@ fn the_event_of_a_switchover_names_no_key() {
         progress.commit.as_mut().unwrap().incomplete = vec!["cart:mei".into()];
     });
     let event = world.notices.last().unwrap();
-    assert!(event.note.ends_with("as they are"), "{event:?}");
+    assert!(event.note.ends_with("are: (see the status)"), "{event:?}");
     let summary = world.planned.switchovers.state.finished[0].summary();
     assert!(summary.ends_with("as they are: cart:mei"), "{summary:?}");
 }

@@ -293,7 +293,7 @@ fn a_key_in_a_failure_stays_private_also_when_the_failure_is_stored() {
     });
     let message = &world.failure().unwrap().message;
     assert!(message.ends_with("it has keys: sess:mei"), "{message:?}");
-    assert!(message.for_event().ends_with("it has keys"), "{message:?}");
+    assert!(!message.for_event().contains("mei"), "{message:?}");
 }
 
 #[test]

@@ -64,5 +64,8 @@ fn the_event_of_a_waiting_move_lacks_the_agents_error_because_it_may_name_keys()
     assert!(message(&status, "DataMoved").contains("the cause"));
     let event = changes.iter().find(|change| change.type_ == "DataMoved");
     let note = &event.unwrap().message;
-    assert!(note.contains("4 left); or, to leave them"), "{note}");
+    assert!(
+        note.contains("4 left): (see the status); or, to leave them"),
+        "{note}"
+    );
 }
