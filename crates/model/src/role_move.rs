@@ -140,6 +140,26 @@ pub struct FormerServer {
     /// See [`MoveDetails::other_queues`].
     #[serde(rename = "otherQueues", default, skip_serializing_if = "is_default")]
     pub other_queues: BTreeSet<String>,
+    /// See [`MoveDetails::overtaken`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub overtaken: u64,
+}
+
+impl FormerServer {
+    /// Returns whether an agent has found data there that its move did not take.
+    #[must_use]
+    pub fn has_findings(&self) -> bool {
+        !self.other_queues.is_empty() || self.overtaken > 0
+    }
+}
+
+/// Says what [`MoveDetails::overtaken`] means for the server `from`.
+#[must_use]
+pub fn describe_overtaken(count: u64, from: &str) -> String {
+    format!(
+        "{count} keys were not copied, because the app had written them on the new server first: \
+         their earlier contents are only on {from}"
+    )
 }
 
 /// Reason why an app does not need the data on a former server.
@@ -254,6 +274,9 @@ pub struct MoveDetails {
     /// Some queues with open jobs that stay on the old server, because the resource does not name their prefix.
     #[serde(skip_serializing_if = "is_default")]
     pub other_queues: BTreeSet<String>,
+    /// Number of keys that got no copy, because the new server had another value for them first.
+    #[serde(skip_serializing_if = "is_default")]
+    pub overtaken: u64,
 }
 
 /// Reason why it may be wrong to take the data from the old server. Each has its own advice.

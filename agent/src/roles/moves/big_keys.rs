@@ -16,7 +16,7 @@ use crate::roles::transfer::{RETENTION, millis};
 /// time to keep the records, the original's time to live, the original's digest, and the copy's digest if there is a
 /// copy.
 const NEEDS_VALUE: &str = "local key = KEYS[2]
-local is_needed = needs_value(key, tonumber(ARGV[2]), ARGV[3], ARGV[4], read_record(key))
+local is_needed = needs_value(KEYS[3], key, tonumber(ARGV[2]), ARGV[3], ARGV[4], read_record(key))
 redis.call('PEXPIRE', records, ARGV[1])
 return is_needed and 1 or 0";
 
@@ -96,7 +96,8 @@ impl Mover {
 
         let (records, state) = (self.key("copied"), self.key("state"));
         let ttl: i64 = from.query(&command("PTTL", key)).await?;
-        let mut compare = script_with_records(NEEDS_VALUE, &[records.as_bytes(), key]);
+        let keys = [records.as_bytes(), key, state.as_bytes()];
+        let mut compare = script_with_records(NEEDS_VALUE, &keys);
         compare.arg((millis(RETENTION), ttl, &original)).arg(&copy);
         if !to.query::<bool>(&compare).await? {
             return Ok(());

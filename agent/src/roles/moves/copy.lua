@@ -11,7 +11,7 @@ local function copy(key, value, ttl, value_here, ttls)
     -- The record may have an earlier form of the digest.
     last = has_digest(value, last) and there or (here and has_digest(value_here, last) and here) or last
   end
-  if needs_value(key, ttl, there, here, last, expiry) then
+  if needs_value(KEYS[2], key, ttl, there, here, last, expiry) then
     write(key, value)
     if expire_fields(key, ttls) then
       set_ttl(key, ttl)

@@ -108,6 +108,9 @@ impl Mover {
         }
         let round = self.conclude(&audit, from)?;
         if round == Round::Done {
+            let count = command("HGET", (self.key("state"), "overtaken"));
+            let count: Option<u64> = to.query(&count).await?;
+            self.details.overtaken = count.unwrap_or_default();
             match self.leave(from, to).await {
                 // The copy is complete, so only warn. Without the marker, a later return to the old server keeps its
                 // outdated keys.

@@ -55,6 +55,7 @@ end
 
 --- Returns whether the value of an original must be written here. If not, updates the record, and passes a new time to
 --- live on to an unchanged copy.
+---@param state string key of the move's state, which counts the originals that never get a copy
 ---@param key string
 ---@param ttl number time to live of the original
 ---@param there string digest of the original
@@ -63,7 +64,7 @@ end
 ---@param expiry number expiry in the record
 ---@return boolean
 ---@diagnostic disable-next-line: unused-function, unused-local
-local function needs_value(key, ttl, there, here, last, expiry) -- luacheck: ignore 211
+local function needs_value(state, key, ttl, there, here, last, expiry) -- luacheck: ignore 211
   if not here then
     -- If the app has deleted the copy, as at a sign-out through a new pod, only a newer value comes back.
     if there ~= last or has_expired(expiry) then
@@ -71,6 +72,11 @@ local function needs_value(key, ttl, there, here, last, expiry) -- luacheck: ign
     end
   elseif here == last and there ~= last then
     return true
+  end
+
+  if here and here ~= there and not last then
+    -- The app has written the key before its first copy, for example by adding one field to a hash that was missing.
+    redis.call('HINCRBY', state, 'overtaken', 1)
   end
 
   local has_new_expiry = not is_same_expiry(expiry_after(ttl), expiry)

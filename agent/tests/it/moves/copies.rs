@@ -203,6 +203,24 @@ async fn a_key_that_cannot_be_copied_whole_stops_only_itself_and_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keys_that_the_app_writes_before_their_copy_are_counted() {
+    let world = World::new("cabloy4", keys());
+    let () = world.old.run(&["SET", "auth_shop:first", "1"]);
+    world.edit(true);
+    let agent = world.stage.agent("a").start();
+    reported(&agent, |progress| progress.moved == 1).await;
+
+    // The new server comes first, so that no pass can copy these keys.
+    add(&world.new, "small", 3, 3);
+    add(&world.new, "big", 1, 1);
+    add(&world.old, "small", 1, 2);
+    add(&world.old, "big", 1, BIG);
+    world.edit(false);
+    let details = world.done(&agent).await.details.unwrap();
+    assert_eq!(details.overtaken, 10);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_audit_that_outlasts_a_renewal_of_its_lease_needs_no_second_pass() {
     let world = World::new("cabloy4", keys());
     // Such names fill the socket, so most steps of the audit wait for a place in the connection's queue.

@@ -16,7 +16,10 @@ use cabloy_model::{
     object_names::{ABANDON_MOVE, CONFIRM_MOVE, role_config_map},
     problem::ProblemKind,
     remedy::Remedy,
-    role_move::{Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, Ownership, RoleMove},
+    role_move::{
+        Doubt, FormerServer, MoveDetails, MoveEnd, MovedData, Ownership, RoleMove,
+        describe_overtaken,
+    },
     switchover::FinishedSwitchover,
 };
 use cabloy_plan::{
@@ -308,12 +311,12 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
         return;
     };
     let mut roles = BTreeMap::<_, Vec<_>>::new();
-    let (with_queues, others): (Vec<_>, Vec<_>) = moves
+    let (with_findings, others): (Vec<_>, Vec<_>) = moves
         .former
         .iter()
-        .partition(|server| !server.other_queues.is_empty());
+        .partition(|server| server.has_findings());
     let others = others.into_iter().chain(
-        with_queues
+        with_findings
             .iter()
             .copied()
             .filter(|server| server.end != MoveEnd::Verified),
@@ -375,7 +378,7 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     let parts: Vec<_> = finished
         .map(|finished| finished.summary().to_string())
         .chain(given_up.map(|given_up| given_up.summary.clone()))
-        .chain(with_queues.iter().copied().map(describe_other_queues))
+        .chain(with_findings.iter().copied().map(describe_findings))
         .chain(parts)
         .collect();
     if validated.redis_edit.is_held() {
@@ -396,14 +399,21 @@ pub(super) fn add_evidence(drafts: &mut [Draft], validated: &ValidatedCluster, m
     }
 }
 
-fn describe_other_queues(server: &FormerServer) -> String {
+fn describe_findings(server: &FormerServer) -> String {
     let FormerServer { role, from, .. } = server;
-    let queues: Vec<_> = server.other_queues.iter().map(String::as_str).collect();
-    format!(
-        "role {role}: open jobs stay on {from}, because queues.prefix does not name their queues, \
-         such as {}: if they are this app's, let a worker finish them there",
-        queues.join(", ")
-    )
+    let mut parts = Vec::new();
+    if !server.other_queues.is_empty() {
+        let queues: Vec<_> = server.other_queues.iter().map(String::as_str).collect();
+        parts.push(format!(
+            "open jobs stay on {from}, because queues.prefix does not name their queues, such as \
+             {}: if they are this app's, let a worker finish them there",
+            queues.join(", ")
+        ));
+    }
+    if server.overtaken > 0 {
+        parts.push(describe_overtaken(server.overtaken, from));
+    }
+    format!("role {role}: {}", parts.join("; "))
 }
 
 /// Returns whether an old server may have data that the new one never got.
@@ -419,7 +429,7 @@ fn has_left_data(validated: &ValidatedCluster, moves: &RoleMoves) -> bool {
     };
     let keeps_data = |server: &FormerServer| match server.end {
         MoveEnd::Abandoned | MoveEnd::NotWanted => true,
-        MoveEnd::Verified | MoveEnd::NeverUsed => !server.other_queues.is_empty(),
+        MoveEnd::Verified | MoveEnd::NeverUsed => server.has_findings(),
     };
     let switchovers = &moves.switchovers.state;
     switchovers.finished.iter().any(is_partial)

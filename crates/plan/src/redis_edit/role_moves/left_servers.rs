@@ -76,43 +76,46 @@ pub(super) fn left_servers(
                 .iter()
                 .all(|client| client.key_prefix.is_none())
             && written.is_none_or(|role| role.data_move != Some(DataMove::None));
-        ends.retain(|from, end| {
+        for (from, end) in ends {
             let mut own = open.iter().filter(is_for_role);
-            let is_open = own.any(|open| open.from.server() == *from)
-                || (may_be_covered && open.iter().any(|open| is_database_copy(open, from, &to)));
-            let has_findings = *end == MoveEnd::Abandoned
-                || !other_queues(observed, ended, name, (from, &to)).is_empty();
-            *from != to && (!is_open || has_findings)
-        });
-        former.extend(ends.into_iter().map(|(from, end)| FormerServer {
-            role: name.clone(),
-            other_queues: other_queues(observed, ended, name, (&from, &to)),
-            from,
-            to: to.clone(),
-            end,
-        }));
+            let is_open = own.any(|open| open.from.server() == from)
+                || (may_be_covered && open.iter().any(|open| is_database_copy(open, &from, &to)));
+            let mut server = FormerServer {
+                role: name.clone(),
+                from,
+                to: to.clone(),
+                end,
+                other_queues: BTreeSet::new(),
+                overtaken: 0,
+            };
+            add_findings(&mut server, observed, ended);
+            let has_findings = end == MoveEnd::Abandoned || server.has_findings();
+            if server.from != to && (!is_open || has_findings) {
+                former.push(server);
+            }
+        }
     }
     former
 }
 
-/// Returns the queues that the moves of a role have found under other prefixes.
-fn other_queues(
-    observed: &ObservedState,
-    ended: &[RoleMove],
-    role: &str,
-    (from, to): (&str, &str),
-) -> BTreeSet<String> {
-    let files = observed.agent_file.iter();
-    let stored = files
+/// Adds what the moves of the role have found on the server, and have not taken.
+fn add_findings(server: &mut FormerServer, observed: &ObservedState, ended: &[RoleMove]) {
+    let stored = observed
+        .agent_file
+        .iter()
         .flat_map(|file| &file.operator_state.former_servers)
-        .filter(|server| server.role == role && server.from == from && server.to == to)
-        .flat_map(|server| &server.other_queues);
+        .filter(|known| known.role == server.role && known.from == server.from)
+        .filter(|known| known.to == server.to)
+        .map(|known| (&known.other_queues, known.overtaken));
     let found = ended
         .iter()
-        .filter(|finished| finished.role == role && finished.from.server() == from)
+        .filter(|finished| finished.role == server.role && finished.from.server() == server.from)
         .filter_map(|finished| progress(observed, finished)?.details.as_ref())
-        .flat_map(|details| &details.other_queues);
-    stored.chain(found).cloned().collect()
+        .map(|details| (&details.other_queues, details.overtaken));
+    for (queues, overtaken) in stored.chain(found).collect::<Vec<_>>() {
+        server.other_queues.extend(queues.iter().cloned());
+        server.overtaken = server.overtaken.max(overtaken);
+    }
 }
 
 /// Returns how a move has ended.

@@ -1,6 +1,8 @@
 //! Describes the start and the end of a move, for Events.
 
-use cabloy_model::role_move::{MoveDetails, MovedData, Ownership, RoleMove, RoleMoveProgress};
+use cabloy_model::role_move::{
+    MoveDetails, MovedData, Ownership, RoleMove, RoleMoveProgress, describe_overtaken,
+};
 
 use crate::redis_edit::move_notice::MoveNotice;
 
@@ -72,7 +74,8 @@ pub(in crate::redis_edit) fn end_notice(
     } else if matches!(role_move.data, MovedData::Jobs { .. }) {
         note += &other_jobs(&details);
     }
-    let warning = details.warning.or_else(|| {
+    let overtaken = (details.overtaken > 0).then(|| describe_overtaken(details.overtaken, &from));
+    let warning = overtaken.or(details.warning).or_else(|| {
         let queues = Vec::from_iter(details.other_queues).join(", ");
         (!queues.is_empty()).then(|| format!("open jobs of other queues stay, such as {queues}"))
     });

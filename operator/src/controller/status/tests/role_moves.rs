@@ -69,3 +69,14 @@ fn the_event_of_a_waiting_move_lacks_the_agents_error_because_it_may_name_keys()
         "{note}"
     );
 }
+
+#[test]
+fn keys_that_the_app_has_written_before_their_copy_count_as_left_behind() {
+    let former =
+        json!({ "role": "cart", "from": "old", "to": "new", "end": "Verified", "overtaken": 19 });
+    let mut applied = rolled_out();
+    applied.moves.former = vec![serde_json::from_value(former).unwrap()];
+    let status = status_of(&json!({}), &observed(vec![leader("web-0")]), &applied);
+    assert_eq!(condition(&status, "DataMoved"), "True:DataLeftBehind");
+    assert!(message(&status, "DataMoved").contains("19 keys were not copied"));
+}
