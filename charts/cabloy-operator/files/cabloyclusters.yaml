@@ -1326,7 +1326,9 @@ spec:
                       nullable: true
                       properties:
                         policy:
-                          description: '`None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in order.'
+                          description: |-
+                            Missed ticks that run later. `None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in
+                            order. Default: `Latest` if you write `window`, and otherwise `All`.
                           enum:
                           - None
                           - Latest
@@ -1342,8 +1344,6 @@ spec:
                             rule: self.matches('^([1-9][0-9]{0,3}d|[0-9]{1,9}(ms|s|m|h))([0-9]{1,9}(ms|s|m|h))*$')
                           - message: must be at most 8760h
                             rule: duration(self.replace('d', 'h')) >= duration('0s') && duration(self.replace('d', 'h')) <= duration('8760h') && (!self.contains('d') || int(self.find('[0-9]+')) * 82800 + duration(self.replace('d', 'h')).getSeconds() <= 31536000)
-                      required:
-                      - policy
                       type: object
                     cron:
                       description: |-

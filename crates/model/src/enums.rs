@@ -36,7 +36,7 @@ pub enum Overlap {
 }
 
 /// Missed ticks that run later. `None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in
-/// order.
+/// order. Default: `Latest` if you write `window`, and otherwise `All`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum CatchUpPolicy {

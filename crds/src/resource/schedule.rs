@@ -154,8 +154,7 @@ pub struct CatchUp {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = between("0s", "8760h"))]
     pub window: Option<Duration>,
-    /// `None`: no missed tick runs. `Latest`: only the latest one runs. `All`: all run, in order. Default: `Latest` if
-    /// you write `window`, and otherwise `All`.
+    /// Which of them run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub policy: Option<CatchUpPolicy>,
 }

@@ -92,7 +92,7 @@ async fn resources_that_appear_during_a_restart_of_the_api_server_are_applied() 
 async fn events_that_get_no_answer_delay_no_status() {
     join_all(FAULTS.map(async |fault| {
         let (stage, proxy) = behind_proxy("no-events", &[]).await;
-        proxy.inject(fault, Scope::Path("events".into()));
+        proxy.inject(fault, Scope::Path("events.k8s.io".into()));
         create_apps(&stage, 2).await;
         await_hits(&proxy, 1).await;
         await_applied(&stage, 2, SOON).await;
@@ -179,6 +179,7 @@ async fn a_cleanup_that_hangs_delays_that_of_no_other_namespace() {
     slow.kubectl(&["delete", "cabloycluster", "app-0"]).await;
     await_hits(&proxy, 1).await;
     stage.delete("app-0").await;
+    cluster.stop().unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

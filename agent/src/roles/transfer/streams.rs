@@ -17,16 +17,17 @@ const PERMISSIONS: &str = "+xinfo +xpending +xgroup +xreadgroup +xclaim +xsetid"
 /// ID before that of any entry.
 const NO_ID: &str = "0-0";
 
+/// For how many seconds `XADD IDMP` remembers an ID by default, and how many IDs.
+const DEFAULT_IDEMPOTENCY: (u64, u64) = (100, 100);
+
 /// What `XINFO STREAM` says about a stream.
 #[derive(Clone)]
 pub(super) struct Head {
     last_id: String,
     /// Number of added entries, and the highest deleted ID. Since Redis 7.0.
     counters: Option<(u64, String)>,
-    /// For how many seconds `XADD IDMP` remembers an ID, and how many. Since Redis 8.6.
-    idempotency: Option<(u64, u64)>,
-    /// Whether the stream remembers such IDs now.
-    has_producers: bool,
+    /// Whether the stream has IDs or settings by which `XADD IDMP` drops a repeated entry. Since Redis 8.6.
+    uses_idempotency: bool,
 }
 
 impl Head {
@@ -40,8 +41,10 @@ impl Head {
         Ok(Some(Self {
             last_id,
             counters: added.zip(deleted_id),
-            idempotency: seconds.zip(count),
-            has_producers: producers.is_some_and(|producers| producers > 0),
+            uses_idempotency: producers.is_some_and(|producers| producers > 0)
+                || seconds
+                    .zip(count)
+                    .is_some_and(|settings| settings != DEFAULT_IDEMPOTENCY),
         }))
     }
 }
@@ -100,10 +103,9 @@ impl StreamReader {
             .map_err(|error| name_permissions(error, pieces.server))
     }
 
-    /// Returns whether the stream remembers the IDs by which it drops a repeated `XADD IDMP`. No command lists them, so
-    /// only a dump keeps them.
+    /// Returns whether only a dump keeps all of the stream. No command lists the IDs that `XADD IDMP` remembers.
     pub(super) fn needs_dump(&self) -> bool {
-        self.head.has_producers
+        self.head.uses_idempotency
     }
 
     pub(super) async fn next(&mut self, pieces: &mut Pieces<'_>) -> Result<Option<Part>, Error> {
@@ -251,8 +253,7 @@ impl Part {
         }
     }
 
-    /// Writes the counters from which Redis 7.0 computes the lag of a group, and the settings of `XADD IDMP`. An earlier
-    /// server has no use for them, and refuses.
+    /// Writes the counters from which Redis 7.0 computes the lag of a group. An earlier server has none, and refuses.
     pub(super) async fn write_counters(&self, to: &OpenServer, copy: &[u8]) -> Result<(), Error> {
         let Self::End(head, groups) = self else {
             return Ok(());
@@ -263,10 +264,6 @@ impl Part {
         let mut write = redis::pipe();
         let counters = ("ENTRIESADDED", added, "MAXDELETEDID", deleted_id);
         write.cmd("XSETID").arg((copy, &head.last_id)).arg(counters);
-        if let Some((seconds, count)) = head.idempotency {
-            let settings = ("IDMP-DURATION", seconds, "IDMP-MAXSIZE", count);
-            write.cmd("XCFGSET").arg(copy).arg(settings);
-        }
         for (name, last_id, read) in groups {
             if let Some(read) = read {
                 let position = ("SETID", copy, name, last_id, "ENTRIESREAD", read);

@@ -121,7 +121,8 @@ async fn a_stream_keeps_its_released_messages_and_what_it_knows_of_producers() {
     let add = "XADD auth_shop:orders IDMP shop order-1 * order 1";
     for line in [
         "XADD auth_shop:log 1-1 a b",
-        "XCFGSET auth_shop:log IDMP-DURATION 3600",
+        "XADD auth_shop:quiet 1-1 a b",
+        "XCFGSET auth_shop:quiet IDMP-DURATION 3600",
         "XGROUP CREATE auth_shop:log mail 0",
         "XREADGROUP GROUP mail ann STREAMS auth_shop:log >",
         "XNACK auth_shop:log mail FAIL IDS 1 1-1",
@@ -136,7 +137,7 @@ async fn a_stream_keeps_its_released_messages_and_what_it_knows_of_producers() {
     assert_eq!(world.new.run::<u32>(&["XLEN", "auth_shop:orders"]), 1);
     let claim = ["XCLAIM", STREAM, "mail", "bob", "600000", "1-1", "JUSTID"];
     assert_eq!(world.new.run::<Vec<String>>(&claim), ["1-1"]);
-    let info: HashMap<String, Value> = world.new.run(&["XINFO", "STREAM", STREAM]);
+    let info: HashMap<String, Value> = world.new.run(&["XINFO", "STREAM", "auth_shop:quiet"]);
     assert_eq!(info["idmp-duration"], Value::Int(3_600));
 }
 
