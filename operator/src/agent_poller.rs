@@ -41,7 +41,7 @@ use tokio::{
 use tracing::{Instrument as _, Span};
 
 use self::poll_queue::{PollQueue, Target, leading_token};
-use crate::{logging, permits::Permits};
+use crate::{logging, permits::Permits, watches::ClusterStore};
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -154,7 +154,7 @@ impl AgentPoller {
     /// Calls `on_change` with namespace and name of each resource whose agents report a relevant change.
     pub async fn run(
         self,
-        pods: Store<Pod>,
+        pods: ClusterStore<Arc<Pod>>,
         resources: Store<StoredCluster>,
         on_change: impl Fn(&str, &str) + Send + Sync + 'static,
     ) {
@@ -180,13 +180,13 @@ impl AgentPoller {
             }
 
             let wait = if pods_changed {
-                let count = u32::try_from(pods.len()).unwrap_or(u32::MAX);
+                let count = u32::try_from(pods.count()).unwrap_or(u32::MAX);
                 (SELECT_INTERVAL_PER_POD * count).clamp(MIN_SELECT_INTERVAL, MAX_SELECT_INTERVAL)
             } else {
                 MAX_SELECT_INTERVAL
             };
             if selected_at.is_none_or(|selected_at| selected_at.elapsed() >= wait) {
-                let targets = pods.state().iter().filter_map(|pod| target(pod)).collect();
+                let targets = pods.all().iter().filter_map(|pod| target(pod)).collect();
                 self.queue.lock().select(targets, Instant::now());
                 selected_at = Some(Instant::now());
                 pods_changed = false;

@@ -523,11 +523,10 @@ fn unused_config_maps(stores: &Stores, seen: &SeenResources) -> Vec<(ClusterRef,
         return Vec::new();
     }
 
-    let pods = stores.pods.state();
-    let with_pods = pods
-        .iter()
-        .filter_map(|pod| Some((pod.namespace()?, pod.labels().get(CLUSTER_LABEL)?.clone())));
-    let used = with_pods
+    let used = stores
+        .pods
+        .clusters()
+        .into_iter()
         .chain(stores.replica_sets.clusters())
         .chain(stores.controller_revisions.clusters());
     for cluster in used {

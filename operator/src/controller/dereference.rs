@@ -176,7 +176,7 @@ pub async fn dereference(
             .into_iter();
         reports.extend(answers.filter(|(_, answer)| answer.status().is_some()));
     }
-    let stored_pods = stores.pods.state_filter(|pod| belongs(pod, identity));
+    let stored_pods = stores.pods.of_cluster(&identity.namespace, &identity.name);
     let terminations = pod_faults::explain(client, &stored_pods, &reports, &mut pods).await;
     let awaited = reports
         .values()
@@ -484,17 +484,12 @@ fn config_maps(stores: &Stores, identity: &ClusterRef) -> ConfigMaps {
         .collect()
 }
 
-fn belongs<K: Resource>(object: &K, identity: &ClusterRef) -> bool {
-    object.meta().namespace.as_deref() == Some(&identity.namespace)
-        && object.labels().get(CLUSTER_LABEL) == Some(&identity.name)
-}
-
 /// Returns the pods of a resource that have not terminated.
 #[must_use]
 pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
     let mut pods: Vec<_> = stores
         .pods
-        .state_filter(|pod| belongs(pod, identity))
+        .of_cluster(&identity.namespace, &identity.name)
         .iter()
         .filter_map(|pod| AgentPod::of(pod, Timestamp::now()))
         .collect();
@@ -504,7 +499,7 @@ pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
 
 fn evicted_pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
     let now = Timestamp::now();
-    let pods = stores.pods.state_filter(|pod| belongs(pod, identity));
+    let pods = stores.pods.of_cluster(&identity.namespace, &identity.name);
     let mut evicted: Vec<_> = pods
         .iter()
         .filter_map(|pod| AgentPod::recently_evicted(pod, now))

@@ -1,0 +1,174 @@
+//! Stores the watched objects that belong to resources.
+//!
+//! kube's store suits no large cluster. Each reconciliation would read the labels of all pods, and after a restart of
+//! the API server, the new list would be in memory beside the former one.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use cabloy_model::object_names::CLUSTER_LABEL;
+use kube::runtime::watcher::Event;
+use kube::{Resource, ResourceExt as _};
+use parking_lot::RwLock;
+use serde::{Serialize, de::DeserializeOwned};
+
+use crate::serialized::Serialized;
+
+struct Entry<T> {
+    /// Name of the resource to which the object belongs.
+    cluster: String,
+    object: T,
+    /// Number of the list during or after which the watch has last shown the object.
+    list: u64,
+}
+
+/// Objects that belong to resources, by namespace and name. Clones share the objects.
+pub struct ClusterStore<T> {
+    objects: Arc<RwLock<BTreeMap<(String, String), Entry<T>>>>,
+}
+
+/// Has its objects as JSON, which needs a fraction of the memory of parsed objects.
+pub type PackedStore<K> = ClusterStore<Serialized<K>>;
+
+impl<T> Default for ClusterStore<T> {
+    fn default() -> Self {
+        Self {
+            objects: Arc::default(),
+        }
+    }
+}
+
+impl<T> Clone for ClusterStore<T> {
+    fn clone(&self) -> Self {
+        Self {
+            objects: Arc::clone(&self.objects),
+        }
+    }
+}
+
+impl<T> ClusterStore<T> {
+    fn read<R>(&self, namespace: &str, cluster: &str, read: impl Fn(&T) -> Option<R>) -> Vec<R> {
+        let objects = self.objects.read();
+        objects
+            .range((namespace.to_owned(), String::new())..)
+            .take_while(|((other, _), _)| other == namespace)
+            .filter(|(_, entry)| entry.cluster == cluster)
+            .filter_map(|(_, entry)| read(&entry.object))
+            .collect()
+    }
+
+    /// Returns the number of objects.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.objects.read().len()
+    }
+
+    /// Returns namespace and name of each resource that has objects.
+    #[must_use]
+    pub fn clusters(&self) -> HashSet<(String, String)> {
+        let objects = self.objects.read();
+        objects
+            .iter()
+            .map(|((namespace, _), entry)| (namespace.clone(), entry.cluster.clone()))
+            .collect()
+    }
+
+    /// Returns a function that applies the events of a watch. `pack` gives an object its stored form.
+    ///
+    /// Each object of a new list replaces its former state at once. Those that the list lacks go at its end.
+    pub(super) fn writer<K: Resource>(
+        &self,
+        pack: fn(&K) -> T,
+    ) -> impl FnMut(&Event<K>) + use<K, T> {
+        let objects = Arc::clone(&self.objects);
+        let mut list = 0;
+        move |event| match event {
+            Event::Init => list += 1,
+            Event::Apply(object) | Event::InitApply(object) => {
+                let cluster = object.labels().get(CLUSTER_LABEL);
+                let entry = Entry {
+                    cluster: cluster.cloned().unwrap_or_default(),
+                    object: pack(object),
+                    list,
+                };
+                objects.write().insert(key(object), entry);
+            }
+            Event::Delete(object) => _ = objects.write().remove(&key(object)),
+            Event::InitDone => objects.write().retain(|_, entry| entry.list == list),
+        }
+    }
+}
+
+impl<K: Serialize + DeserializeOwned> PackedStore<K> {
+    /// Returns the objects of a resource.
+    #[must_use]
+    pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<K> {
+        self.read(namespace, cluster, Serialized::get)
+    }
+}
+
+impl<K> ClusterStore<Arc<K>> {
+    /// Returns the objects of a resource.
+    #[must_use]
+    pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<Arc<K>> {
+        self.read(namespace, cluster, |object| Some(Arc::clone(object)))
+    }
+
+    /// Returns the objects of all resources.
+    #[must_use]
+    pub fn all(&self) -> Vec<Arc<K>> {
+        let objects = self.objects.read();
+        objects
+            .values()
+            .map(|entry| Arc::clone(&entry.object))
+            .collect()
+    }
+}
+
+fn key(object: &impl Resource) -> (String, String) {
+    (object.namespace().unwrap_or_default(), object.name_any())
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use serde_json::json;
+
+    use super::*;
+
+    fn map(namespace: &str, cluster: &str, name: &str) -> ConfigMap {
+        let labels = json!({ CLUSTER_LABEL: cluster });
+        let metadata = json!({ "namespace": namespace, "name": name, "labels": labels });
+        serde_json::from_value(json!({ "metadata": metadata, "data": { "db": "1" } })).unwrap()
+    }
+
+    #[test]
+    fn a_resource_gets_only_its_own_objects() {
+        let store = PackedStore::<ConfigMap>::default();
+        let mut write = store.writer(Serialized::new);
+        for namespace in ["dev", "prod", "test"] {
+            write(&Event::Apply(map(namespace, "shop", "a")));
+        }
+        write(&Event::Apply(map("prod", "shop", "relabelled")));
+        write(&Event::Apply(map("prod", "blog", "relabelled")));
+        assert_eq!(store.of_cluster("prod", "shop"), [map("prod", "shop", "a")]);
+        write(&Event::Delete(map("prod", "shop", "a")));
+        assert_eq!(store.of_cluster("prod", "shop"), []);
+        assert_eq!(store.clusters().len(), 3);
+    }
+
+    #[test]
+    fn a_list_adds_its_objects_at_once_and_removes_the_others_when_it_is_complete() {
+        let store = PackedStore::<ConfigMap>::default();
+        let mut write = store.writer(Serialized::new);
+        let shop = |name| map("prod", "shop", name);
+        write(&Event::Apply(shop("old")));
+        for name in ["of-an-interrupted-list", "new"] {
+            write(&Event::Init);
+            write(&Event::InitApply(shop(name)));
+        }
+        assert_eq!(store.count(), 3);
+        write(&Event::InitDone);
+        assert_eq!(store.of_cluster("prod", "shop"), [shop("new")]);
+    }
+}
