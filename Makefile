@@ -282,6 +282,7 @@ measured-preload = cabloy-agent
 measured-spread = cabloy-agent
 measured-election = cabloy-bench-elector
 measured-operator = cabloy-agent cabloy-operator
+measured-annotation = cabloy-agent cabloy-operator
 measured-scale = cabloy-agent cabloy-operator
 measured-fleet = cabloy-agent cabloy-operator
 # The API server gets a present etcd, as in a real cluster. With that of conda-forge, it serves no list from its cache.

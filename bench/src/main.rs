@@ -2,6 +2,7 @@
 //!
 //! This program only starts others, and reads what they have counted. So a debug build of it is enough.
 
+mod annotation;
 mod chart;
 mod commands;
 mod election;
@@ -84,6 +85,8 @@ enum Part {
     Election,
     /// Writes, CPU time and memory of the operator with many resources
     Operator,
+    /// The cost of a changed annotation for the API server, with 50 and with 500 schedules
+    Annotation,
     /// False alarms, edits and restarts beside 1,000 resources with ten pods each
     Scale,
     /// One resource with 10,000 pods
@@ -157,6 +160,7 @@ async fn main() -> anyhow::Result<()> {
             Part::Ticks => vec![ticks::run(&settings).await?],
             Part::Election => vec![election::run(&settings)?],
             Part::Operator => vec![operator::run(&settings).await?],
+            Part::Annotation => vec![annotation::run(&settings).await?],
             Part::Scale => vec![Box::pin(scale::run(&settings)).await?],
             Part::Fleet => vec![fleet::run(&settings).await?],
             Part::Everyday => vec![everyday::run(&settings).await?],

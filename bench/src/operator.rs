@@ -124,7 +124,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
 }
 
 /// Waits until the writes have stopped, and returns all writes so far.
-async fn settled(client: &Client) -> anyhow::Result<Writes> {
+pub async fn settled(client: &Client) -> anyhow::Result<Writes> {
     let begun = Instant::now();
     let mut before = Writes::read(client).await?;
     loop {

@@ -27,7 +27,7 @@ use self::agents::Agents;
 use crate::Settings;
 use crate::operator::{
     CREATE_CONCURRENCY, Operator, applied, control_plane, create_resources, create_workloads, edit,
-    set_running,
+    set_running, settled,
 };
 use crate::program::{cpu, peak_memory};
 use crate::report::{OURS, Section};
@@ -56,7 +56,7 @@ const OWN_RESTART: &str = "after a restart of the operator";
 
 const METHOD: &str = "The resources are spread over ten namespaces. Their pods exist only in the API server, and one \
                       program answers for all agents. False alarms are counted for five minutes. All is reconciled \
-                      when an edit from the first second is applied, and the operator is idle.";
+                      when an edit from the first second is applied, and 1,000 reconciliations have followed.";
 
 /// Runs the only round, because the set-up takes many minutes.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
@@ -87,7 +87,7 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
         section.record(EDIT_BESIDE_HANG, OURS, delay);
     }
     webhook.remove().await?;
-    until_idle(&operator).await?;
+    settled(client).await?;
 
     let _ = cluster.shell(RESTART_API_SERVER).await.success();
     // The first client may still have connections to the former server.
@@ -95,12 +95,12 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     section.record(
         RECOVERY,
         OURS,
-        recover(client, &operator, first, 8_200).await?,
+        recover(client, &operator, (first, 8_200), each * NAMESPACES).await?,
     );
     let peak = peak_memory(operator.pid())?;
     drop(operator);
     let operator = Operator::start(settings, cluster, None)?;
-    let seconds = recover(client, &operator, first, 8_201).await?;
+    let seconds = recover(client, &operator, (first, 8_201), each * NAMESPACES).await?;
     section.record(RECOVERY, OWN_RESTART, seconds);
 
     add_goals(&mut section, peak);
@@ -218,7 +218,6 @@ async fn observe(
     span: Duration,
 ) -> anyhow::Result<()> {
     let resources = Api::<CabloyCluster>::all(client.clone());
-    until_idle(operator).await?;
     try_until("all resources to be healthy", TIMEOUT, async || {
         sleep(Duration::from_secs(3)).await;
         let all = resources.list(&ListParams::default()).await?;
@@ -227,7 +226,7 @@ async fn observe(
         Ok(())
     })
     .await?;
-    until_idle(operator).await?;
+    settled(client).await?;
 
     let busy = cpu(operator.pid())?;
     let alarmed: BTreeSet<_> = watcher(resources, watcher::Config::default())
@@ -243,34 +242,23 @@ async fn observe(
     Ok(())
 }
 
-/// Waits until the operator does little more than its periodic resync. Returns since when.
-async fn until_idle(operator: &Operator) -> anyhow::Result<Instant> {
-    const QUIET: Duration = Duration::from_secs(5);
-    const RESYNCS: f64 = 20.0;
-    let idle = try_until("the operator to be idle", TIMEOUT, async || {
-        let since = Instant::now();
-        let before = operator.reconciles().await?;
-        for _ in 0..QUIET.as_secs() * 2 {
-            sleep(Duration::from_millis(500)).await;
-            ensure!(operator.reconciles().await? <= before + RESYNCS);
-        }
-        ensure!(before > 0.0);
-        Ok(since)
-    });
-    Ok(idle.await?)
-}
-
-/// Returns the seconds from now until an edit is applied, and the operator is idle.
+/// Returns the seconds from now until an edit is applied, and as many reconciliations as there are resources have
+/// followed it.
 async fn recover(
     client: &Client,
     operator: &Operator,
-    namespace: &str,
-    port: i32,
+    (namespace, port): (&str, i32),
+    resources: u32,
 ) -> anyhow::Result<f64> {
     let begun = Instant::now();
     edit(client, namespace, port).await?;
-    let idle = until_idle(operator).await?;
-    Ok(idle.duration_since(begun).as_secs_f64())
+    let all = operator.reconciles().await? + f64::from(resources);
+    try_until("all resources to be reconciled", TIMEOUT, async || {
+        sleep(Duration::from_millis(250)).await;
+        operator.reconciles().await.is_ok_and(|count| count >= all)
+    })
+    .await?;
+    Ok(begun.elapsed().as_secs_f64())
 }
 
 /// A webhook for the `ConfigMaps` of one namespace that never answers.
