@@ -14,6 +14,9 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::serialized::Serialized;
 
+/// Namespace and name of an object.
+type Key = (String, String);
+
 struct Entry<T> {
     /// Name of the resource to which the object belongs.
     cluster: String,
@@ -24,7 +27,7 @@ struct Entry<T> {
 
 /// Objects that belong to resources, by namespace and name. Clones share the objects.
 pub struct ClusterStore<T> {
-    objects: Arc<RwLock<BTreeMap<(String, String), Entry<T>>>>,
+    objects: Arc<RwLock<BTreeMap<Key, Entry<T>>>>,
 }
 
 /// Has its objects as JSON, which needs a fraction of the memory of parsed objects.
@@ -125,7 +128,7 @@ impl<K> ClusterStore<Arc<K>> {
     }
 }
 
-fn key(object: &impl Resource) -> (String, String) {
+fn key(object: &impl Resource) -> Key {
     (object.namespace().unwrap_or_default(), object.name_any())
 }
 

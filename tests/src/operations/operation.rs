@@ -557,13 +557,7 @@ kubectl patch secret acl --patch='{{"stringData":{{"OLD":">{new}"}}}}'
                 "kubectl delete pods --namespace=cabloy-system --all --force --grace-period=0"
                     .into()
             }
-            // Only an operator that sees the edit changes the agents' file.
-            Kind::RestartApiServer => format!(
-                r#"{RESTART_API_SERVER}
-age=$(($(date +%s) % 100000 + 100000))
-kubectl patch cabloycluster shop --type=merge --patch='{{"spec":{{"history":{{"maxAge":"'$age's"}}}}}}'
-until kubectl get configmap shop-agent --output=yaml | grep ${{age}}000; do sleep 1; done"#
-            ),
+            Kind::RestartApiServer => restart_api_server(),
             // During a rollout, the leader may be gone before the command reaches it.
             Kind::KillAgent => format!(
                 "until id=$(kubectl get pod {LEADER} \
@@ -593,6 +587,16 @@ until kubectl get configmap shop-agent --output=yaml | grep ${{age}}000; do slee
             other => unreachable!("{other} harms the app or its data, or needs a real app"),
         }
     }
+}
+
+/// Only an operator that sees the edit after the restart changes the agents' file.
+fn restart_api_server() -> String {
+    format!(
+        r#"{RESTART_API_SERVER}
+age=$(($(date +%s) % 100000 + 100000))
+kubectl patch cabloycluster shop --type=merge --patch='{{"spec":{{"history":{{"maxAge":"'$age's"}}}}}}'
+until kubectl get configmap shop-agent --output=yaml | grep ${{age}}000; do sleep 1; done"#
+    )
 }
 
 impl Iterator for Operations {
