@@ -341,6 +341,11 @@ impl CommandConnection {
                 }
                 Err(error) => {
                     self.health.lock().reopening[self.lane as usize] = false;
+                    if error.kind == ErrorKind::NoPermission {
+                        // This attempt has checked the writes. So it names the permission, which the refusal of a
+                        // command on the former connection does not.
+                        self.health.lock().write_refusal = None;
+                    }
                     // Log each error once, even if it persists.
                     if self.health.lock().error.as_ref() != Some(&error) {
                         warn!(node = master.name, %error, "cannot connect");
