@@ -104,9 +104,9 @@ fn question(undecided: &BTreeMap<String, String>, validated: &ValidatedCluster) 
     }
     if undecided.contains_key(QUEUE_ROLE) {
         answers.push(format!(
-            "for jobs of BullMQ or Bull, write their prefix in queues.prefix, such as bull. Jobs of \
-             other libraries cannot move: write None in redis.roles.{QUEUE_ROLE}.move, and let a \
-             worker finish them there"
+            "for jobs of BullMQ or Bull, write their prefix in queues.prefix, such as bull. Jobs \
+             of other libraries cannot move: write None in redis.roles.{QUEUE_ROLE}.move, and let \
+             a worker finish them there"
         ));
     }
     let mut message = format!(
