@@ -6,6 +6,7 @@
 pub(crate) mod apply_config;
 pub mod command_runner;
 pub(crate) mod connection_gate;
+mod copy_gate;
 pub(crate) mod drain_file;
 pub mod drain_socket;
 pub(crate) mod duty;
@@ -54,6 +55,7 @@ pub(crate) struct Pod {
     pub draining: watch::Sender<bool>,
     /// Whether the pod's gate is open. It never closes again.
     pub gate: watch::Sender<bool>,
+    pub passed_moves: watch::Sender<copy_gate::PassedMoves>,
     /// `None` until the configuration names masters.
     pub elector: watch::Sender<Option<Elector>>,
     /// Connections to the Redis servers of the app's roles.
@@ -82,6 +84,7 @@ impl Pod {
             commands: Arc::default(),
             draining: watch::Sender::new(false),
             gate: watch::Sender::new(false),
+            passed_moves: watch::Sender::default(),
             elector: watch::Sender::default(),
             connections: Arc::default(),
             breakers: Arc::new(breakers),

@@ -1,7 +1,7 @@
 //! Compares a generic app whose Redis is edited with one that never moves. The planner and the agents are real.
 //!
 //! `differential.mjs` applies the same drawn operations to both apps. This file draws the edits and the faults. The app
-//! changes its server only when the copy has caught up, so the right result is known. `make moves` runs further seeds.
+//! writes to one server at a time, so the right result is known. `make moves` runs further seeds.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -57,6 +57,15 @@ enum Fault {
     NewServerAway,
 }
 
+/// When the app leaves its first server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Strategy {
+    /// The app works there during the copy, and leaves when the copy has caught up.
+    RollingUpdate,
+    /// The app stops before the edit, and continues as soon as its new pod is ready.
+    Recreate,
+}
+
 #[derive(Debug)]
 struct Drawn {
     seed: u64,
@@ -66,6 +75,7 @@ struct Drawn {
     progress: Progress,
     fault: Fault,
     has_lasting_keys: bool,
+    strategy: Strategy,
 }
 
 impl Drawn {
@@ -90,7 +100,7 @@ impl Drawn {
             Fault::OldServerAway,
             Fault::NewServerAway,
         ];
-        Self {
+        let mut drawn = Self {
             seed,
             library: one_of(random, &["bullmq", "bullmq-6", "bull"]),
             layout: one_of(random, &[Layout::Prefixes, Layout::SharedDatabase]),
@@ -103,7 +113,12 @@ impl Drawn {
             },
             fault: one_of(random, &faults),
             has_lasting_keys: edits != Edits::RoleByRole || random.random_bool(0.3),
+            strategy: Strategy::RollingUpdate,
+        };
+        if drawn.progress != Progress::Copying && random.random_bool(0.3) {
+            drawn.strategy = Strategy::Recreate;
         }
+        drawn
     }
 
     /// Returns whether the second move may find keys of which nothing shows whether they are outdated.
@@ -252,6 +267,10 @@ impl World {
             }
             self.require_no_differences(Duration::from_secs(20)).await?;
         }
+        self.switch_at_once(fault).await
+    }
+
+    async fn switch_at_once(&mut self, fault: Fault) -> Result<()> {
         let old = std::mem::replace(&mut self.used, self.wanted);
         self.apps.tell("use", self.ports(self.used)).await?;
         let is_left = !self.used.contains(&old[0]);
@@ -301,7 +320,9 @@ impl World {
             .context("no file")?
             .operator_state
             .former_servers;
-        let is_verified = former.iter().all(|left| left.end == MoveEnd::Verified);
+        let is_verified = former
+            .iter()
+            .all(|left| left.end == MoveEnd::Verified && !left.has_findings());
         ensure!(is_verified || !is_moved, "data stays behind: {former:?}");
         for server in &self.servers {
             limit_memory(server, "0");
@@ -343,14 +364,21 @@ async fn compare(drawn: Drawn) -> Result<()> {
     } else {
         [1; 3]
     };
-    world.edit(first).await?;
-    world.work_during_copy(fault).await?;
-    if progress != Progress::Copying {
-        // The old server is the target of a revert, and must then have room.
-        let keeps_fault = progress == Progress::Ended || fault != Fault::OldServerFull;
-        world
-            .switch(if keeps_fault { fault } else { Fault::None })
-            .await?;
+    // The old server is the target of a revert, and must then have room.
+    let keeps_fault = progress == Progress::Ended || fault != Fault::OldServerFull;
+    let later_fault = if keeps_fault { fault } else { Fault::None };
+    if world.drawn.strategy == Strategy::Recreate {
+        // With these keys, the first pass takes longer than the start of a pod.
+        let fill = "for i = 1, 10000 do redis.call('SET', 'cart:' .. i, i, 'EX', 900) end";
+        let () = world.servers[0].run(&["EVAL", fill, "0"]);
+        world.edit(first).await?;
+        world.switch_at_once(later_fault).await?;
+    } else {
+        world.edit(first).await?;
+        world.work_during_copy(fault).await?;
+        if progress != Progress::Copying {
+            world.switch(later_fault).await?;
+        }
     }
     if progress == Progress::Ended {
         ensure!(world.end_rollout().await?, "the first move does not end");

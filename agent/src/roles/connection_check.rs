@@ -24,7 +24,7 @@ use tracing::Instrument as _;
 
 use super::Roles;
 use super::foreign_keys::{self, Arrival};
-use super::moves::objection_to_sharing;
+use super::moves::objection_to_return;
 use super::transfer::AGENT_INFIX;
 use super::transfer::checks::write_marker;
 use super::transfer::queue_keys::has_other_keys;
@@ -361,18 +361,15 @@ async fn verify_keys(
                     "; to use them without a copy, write move: None for the role"
                 ]));
             }
-            // A role without a prefix may return to a database that it has shared with another role. Skip this check if
+            // A role without a prefix may return to a database that still has its outdated keys. Skip this check if
             // the old server is dead, because the app must be able to leave that server.
             if keys.prefix.is_empty()
                 && let Some(master) = old_server(keys, loaded)
                 && let Ok(from) = OpenServer::connect_to_read(master).await
-                && let Some(reason) =
-                    objection_to_sharing((&from, &to), &keys.other_prefixes).await?
+                && let Some(objection) =
+                    objection_to_return((&from, &to), &keys.other_prefixes, &loaded.file).await?
             {
-                return Ok(Some(message![
-                    reason,
-                    "; give the role a database of its own, or delete such keys on both servers"
-                ]));
+                return Ok(Some(objection));
             }
         }
         Ok(None)

@@ -56,7 +56,7 @@ use crate::redis::Server;
 use crate::redis::error::problem_kind;
 use crate::redis::role_connections::RoleConnections;
 use audit::Audit;
-pub(crate) use outdated_keys::objection_to_sharing;
+pub(crate) use outdated_keys::objection_to_return;
 pub(crate) use progress::ProgressBoard;
 
 /// Maximum pause between two rounds of a move.
@@ -126,6 +126,15 @@ struct Mover {
     watched_since: Option<u64>,
     /// Reason that the log has last shown. `None` while data moves.
     wait_reason: Option<WaitReason>,
+    started: Timestamp,
+}
+
+/// Returns the details of a move on which no agent has worked yet.
+fn initial_details(spec: &RoleMove) -> MoveDetails {
+    MoveDetails {
+        is_first_pass: spec.delays_pods(),
+        ..MoveDetails::default()
+    }
 }
 
 impl Mover {
@@ -139,16 +148,17 @@ impl Mover {
                 ..RoleMoveProgress::default()
             },
             caches: spec.emptied.clone(),
+            details: initial_details(&spec),
             spec,
             connections: RoleConnections::default(),
             lease: None,
-            details: MoveDetails::default(),
             pace: (Instant::now(), 0),
             has_findings: false,
             uncopied_keys: None,
             is_old_server_read_only: false,
             watched_since: None,
             wait_reason: None,
+            started: Timestamp::now(),
         }
     }
 
@@ -168,7 +178,10 @@ impl Mover {
             };
             self.log_wait(error.wait_reason());
             match error {
-                Error::Unable(_) => self.board.remove(&self.spec),
+                Error::Unable(_) => {
+                    self.board.remove(&self.spec);
+                    self.pod.stop_waiting_for(&self.spec);
+                }
                 Error::LeaseTaken => {}
                 error => self.report_error(&error),
             }
@@ -181,6 +194,7 @@ impl Mover {
     async fn work(&mut self) -> Result<Infallible, Error> {
         if self.pod.breakers.problem(OptionalTask::Moves).is_some() {
             self.log_wait(WaitReason::Paused);
+            self.pod.stop_waiting_for(&self.spec);
         }
         // This agent holds no lease while it is paused, so another agent can continue the move.
         self.pod.breakers.until_resumed(OptionalTask::Moves).await;
@@ -456,6 +470,16 @@ impl Mover {
             .old_server_timeout(error)
             .and_then(|timeout| known.or(Timestamp::now().checked_add(timeout).ok()));
 
+        // New pods outwait a restart of a server, as a switchover does. Other errors may need a person, and the app
+        // must not stay down until then.
+        let dead_at = self
+            .details
+            .old_server_lost_at
+            .unwrap_or(self.started + DEAD_AFTER);
+        if !error.may_be_restart() || Timestamp::now() >= dead_at {
+            self.details.is_first_pass = false;
+        }
+
         let error = error.to_string();
         if self.progress.error.as_ref() != Some(&error) {
             let RoleMove { role, id, .. } = &self.spec;
@@ -504,6 +528,9 @@ impl Mover {
 
     fn publish(&self) {
         self.board.publish(self.report());
+        if self.progress.done || !self.details.is_first_pass {
+            self.pod.stop_waiting_for(&self.spec);
+        }
     }
 
     /// Returns a key of this move.

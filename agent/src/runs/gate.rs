@@ -68,6 +68,7 @@ pub(crate) async fn watch_gate(
     let mut processes = runs.pod.processes.subscribe();
     let mut done = runs.startups.finished.subscribe();
     let mut elector = runs.pod.elector.subscribe();
+    let mut passed_moves = runs.pod.passed_moves.subscribe();
     let mut startup_runs = runs.startups.runs.subscribe();
     let Identity {
         environment, elect, ..
@@ -110,9 +111,9 @@ pub(crate) async fn watch_gate(
             .capabilities
             .send_if_modified(|before| std::mem::replace(before, capabilities) != capabilities);
 
-        // An unverified connection holds back the startup tasks too, but never closes an open gate.
+        // Waiting for Redis holds back the startup tasks too, but never closes an open gate.
         if let Some(loaded) = loaded
-            && (gate.is_open() || !awaits_verification(&loaded, &tests.borrow()))
+            && (gate.is_open() || !awaits_redis(&runs.pod, &loaded, &tests))
         {
             for request in gate.step(&loaded.file, capabilities, runs.pod.time()) {
                 start_call(&runs, Arc::clone(&loaded), request, &mut calls);
@@ -153,6 +154,7 @@ pub(crate) async fn watch_gate(
             () = runner_changed => {}
             Ok(()) = done.changed() => {}
             Ok(()) = tests.changed() => {}
+            Ok(()) = passed_moves.changed() => {}
             Ok(()) = elector.changed() => {}
             // `changed` marks the runs as seen, but the top of the loop must still copy them.
             Ok(()) = startup_runs.changed() => startup_runs.mark_changed(),
@@ -169,6 +171,11 @@ pub(crate) async fn watch_gate(
             () = tokio::time::sleep_until(config_due), if is_missing && !gate.is_open() => {}
         }
     }
+}
+
+/// Returns whether the app has a Redis server that is not verified, or that still lacks its keys.
+fn awaits_redis(pod: &Pod, loaded: &LoadedConfig, tests: &watch::Receiver<Tests>) -> bool {
+    awaits_verification(loaded, &tests.borrow()) || pod.awaited_copy().is_some()
 }
 
 fn observe_capabilities(pod: &Pod) -> Capabilities {

@@ -69,6 +69,12 @@ impl RoleMove {
         self.copied_prefixes().iter().any(String::is_empty)
     }
 
+    /// Returns whether new pods wait for the first pass of this move. See [`MoveDetails::is_first_pass`].
+    #[must_use]
+    pub fn delays_pods(&self) -> bool {
+        !self.unused && !self.copied_prefixes().is_empty()
+    }
+
     /// Returns the prefixes whose keys are copied.
     #[must_use]
     pub fn copied_prefixes(&self) -> Vec<String> {
@@ -277,6 +283,9 @@ pub struct MoveDetails {
     /// Number of keys that got no copy, because the new server had another value for them first.
     #[serde(skip_serializing_if = "is_default")]
     pub overtaken: u64,
+    /// Whether new pods wait, because a copy has not made its first pass through all keys.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_first_pass: bool,
 }
 
 /// Reason why it may be wrong to take the data from the old server. Each has its own advice.

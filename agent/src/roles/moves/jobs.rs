@@ -116,8 +116,9 @@ impl Mover {
         self.warn(capacity.check(needed)?);
         self.prepare((&from, &to), &mut route.queues, &queues)
             .await?;
-        // Jobs move only when no pod uses the old server any more.
-        if is_rolling {
+        // Jobs move only when no pod uses the old server any more. They also wait for the keys that they may read,
+        // because a worker takes jobs although its pod is not ready.
+        if is_rolling || self.pod.awaited_copy().is_some() {
             return Ok(Round::Idle);
         }
         if self.drain_all_states(route, &queues).await? {

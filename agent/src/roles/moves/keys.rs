@@ -1,7 +1,7 @@
 //! Copies keys with their remaining time to live, such as the sessions of users.
 //!
 //! Copies follow their originals while pods use both servers, until the app changes or deletes a copy. One more pass
-//! follows when no pod uses the old server any more.
+//! follows when no pod uses the old server any more. New pods are not ready before the end of the first pass.
 
 use super::audit::Subject;
 use super::big_keys::BigCopy;
@@ -29,6 +29,26 @@ struct LeftOut {
     lacks_memory: bool,
     /// Message about the first key that cannot be copied.
     uncopyable: Option<String>,
+    /// Number of further keys that cannot be copied.
+    more_uncopyable: u64,
+}
+
+impl LeftOut {
+    fn add_uncopyable(&mut self, text: String) {
+        if self.uncopyable.is_some() {
+            self.more_uncopyable += 1;
+        } else {
+            self.uncopyable = Some(text);
+        }
+    }
+
+    fn describe_uncopyable(self) -> Option<String> {
+        let first = self.uncopyable?;
+        Some(match self.more_uncopyable {
+            0 => first,
+            more => format!("{first}; {more} further keys cannot be copied either"),
+        })
+    }
 }
 
 impl Mover {
@@ -83,6 +103,8 @@ impl Mover {
                 .await?;
         }
         self.delete_copies(from, to).await?;
+        self.details.is_first_pass = false;
+        self.publish();
         if left_out.lacks_memory {
             return Err(nearly_full(to, self.progress.moved));
         }
@@ -92,7 +114,7 @@ impl Mover {
         self.require_followed_copy(from, to).await?;
         // The audit would accept an outdated key, so fail here. Report all reasons together, because the user must know
         // each of them before abandoning the move.
-        let reasons = [self.why_outdated(to).await?, left_out.uncopyable];
+        let reasons = [self.why_outdated(to).await?, left_out.describe_uncopyable()];
         let reasons: Vec<_> = reasons.into_iter().flatten().collect();
         if !reasons.is_empty() {
             return Err(Error::CheckFailed(reasons.join("; and ")));
@@ -227,7 +249,7 @@ impl Mover {
                     match self.copy_big((from, to), &key, reserve).await? {
                         BigCopy::UpToDate => {}
                         BigCopy::LacksMemory => left_out.lacks_memory = true,
-                        BigCopy::Impossible(text) => _ = left_out.uncopyable.get_or_insert(text),
+                        BigCopy::Impossible(text) => left_out.add_uncopyable(text),
                     }
                 }
             }

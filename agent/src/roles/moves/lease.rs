@@ -10,7 +10,7 @@ use futures::TryStreamExt as _;
 use futures::stream::BoxStream;
 use tokio::time::{Instant, sleep};
 
-use super::{Mover, POLL_INTERVAL};
+use super::{Mover, POLL_INTERVAL, initial_details};
 use crate::log::OrLog as _;
 use crate::roles::transfer::server::{Error, OpenServer, script};
 use crate::roles::transfer::wait_reason::WaitReason;
@@ -60,7 +60,7 @@ impl Mover {
             let RoleMoveProgress { error, details, .. } = report.unwrap_or_default();
             self.progress.left = left;
             self.progress.error = error;
-            self.details = details.unwrap_or_default();
+            self.details = details.unwrap_or_else(|| initial_details(&self.spec));
         }
         self.progress.moved = moved;
         self.progress.done |= is_done;

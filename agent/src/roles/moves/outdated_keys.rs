@@ -265,32 +265,65 @@ impl Mover {
     }
 }
 
-/// For the test of an edit that puts roles into one database again: returns a description if deleted keys could come
-/// back.
-pub(crate) async fn objection_to_sharing(
-    servers: (&OpenServer, &OpenServer),
+/// For the test of an edit that leads a role without a prefix to a database that the app has used before: returns the
+/// cause and the advice if deleted keys could come back.
+pub(crate) async fn objection_to_return(
+    servers @ (_, to): (&OpenServer, &OpenServer),
     other_prefixes: &[String],
+    file: &AgentFile,
 ) -> Result<Option<Message>, Error> {
     for list in KnownList::all(servers, "", other_prefixes) {
-        if !list.is_shared || !are_related((list.left, Presence::Left), list.other, "").await? {
+        if !are_related((list.left, Presence::Left), list.other, "").await? {
             continue;
         }
-        let mut scan = RecordScan::new(list.left, list_key(""));
-        while let Some(mut listed) = scan.next().await? {
-            drop_other_prefixes(&mut listed, other_prefixes);
-            if let Some(key) = deleted_on_one_server(servers, &listed).await?.first() {
-                return Ok(Some(describe_deleted(key)));
+        let has_list: bool = list.left.query(&command("EXISTS", list_key(""))).await?;
+        if !has_list && may_ignore_edit(file) {
+            if has_other_keys(to, &without_empty(other_prefixes)).await? {
+                return Ok(Some(message![
+                    "deleted keys can come back, because it still has keys from an earlier move, \
+                     and their list has expired or had no room; give the role an empty database, \
+                     or delete those keys if no other role uses them"
+                ]));
             }
+        } else if list.is_shared
+            && let Some(key) = first_deleted(&list, other_prefixes).await?
+        {
+            return Ok(Some(message![
+                describe_deleted(&key),
+                "; give the role a database of its own, or delete such keys on both servers"
+            ]));
         }
     }
     Ok(None)
 }
 
+/// Returns a listed key without a time to live that only one of the servers still has.
+async fn first_deleted(
+    list: &KnownList<'_>,
+    other_prefixes: &[String],
+) -> Result<Option<Vec<u8>>, Error> {
+    let mut scan = RecordScan::new(list.left, list_key(""));
+    while let Some(mut listed) = scan.next().await? {
+        drop_other_prefixes(&mut listed, other_prefixes);
+        let deleted = deleted_on_one_server((list.left, list.other), &listed).await?;
+        if let Some(key) = deleted.into_iter().next() {
+            return Ok(Some(key));
+        }
+    }
+    Ok(None)
+}
+
+/// Leaves out the empty prefix of another role, which would match each key.
+fn without_empty(prefixes: &[String]) -> Vec<String> {
+    let mut prefixes = prefixes.to_vec();
+    prefixes.retain(|prefix| !prefix.is_empty());
+    prefixes
+}
+
 fn drop_other_prefixes(listed: &mut Records, other_prefixes: &[String]) {
-    // Ignore the empty prefix of another role, which would match each key. That is safe, because the move never
-    // replaces a key that has changed since it was listed.
-    let mut others = other_prefixes.to_vec();
-    others.retain(|prefix| !prefix.is_empty());
+    // The keys of another role without a prefix stay listed. That is safe, because the move never replaces a key that
+    // has changed since it was listed.
+    let others = without_empty(other_prefixes);
     listed.retain(|(key, _)| !has_prefix(key, &others));
 }
 

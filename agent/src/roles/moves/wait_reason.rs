@@ -30,6 +30,8 @@ impl Mover {
     pub(super) fn idle_reason(&self) -> WaitReason {
         if self.spec.rolling {
             WaitReason::OldPodsRun
+        } else if self.pod.awaited_copy().is_some() {
+            WaitReason::KeysNotCopied
         } else if self.details.awaited.is_some() {
             WaitReason::JobsRun
         } else {

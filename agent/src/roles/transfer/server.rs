@@ -71,6 +71,12 @@ impl Error {
         )
     }
 
+    /// Returns whether the server fails as one does during a restart.
+    pub(crate) fn may_be_restart(&self) -> bool {
+        self.is_silence()
+            || matches!(self, Self::NoConnection(_, error) if error.kind == ErrorKind::Loading)
+    }
+
     /// Returns the error for a key whose copy needs these permissions, such as `+dump`.
     pub(super) fn lacks_permission(server: &OpenServer, permissions: &str) -> Self {
         Self::Uncopyable(format!("allow {permissions} on {}", server.address()))

@@ -15,6 +15,8 @@ pub(crate) enum WaitReason {
     NoConfiguration,
     #[error("old pods still run")]
     OldPodsRun,
+    #[error("the keys that jobs may read are not copied yet")]
+    KeysNotCopied,
     #[error("jobs still run on the old server")]
     JobsRun,
     #[error("the audit found keys on the old server, which the next round may move")]

@@ -60,6 +60,10 @@ fn describe(pod: &Pod, gate: &StartupGate, tests: &Tests) -> String {
         return format!("the Redis connection of role {role} is not verified: {result}");
     }
 
+    if let Some(copy) = pod.awaited_copy() {
+        return format!("the keys of role {} are not copied yet", copy.role);
+    }
+
     if let Err(unknown_revision) = StartupPlan::new(&loaded.file, &pod.identity.environment) {
         return unknown_revision.to_string();
     }

@@ -276,6 +276,28 @@ async fn roles_that_have_shared_a_database_meet_again_with_the_changes_of_both()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_return_to_keys_without_their_list_fails_its_test_until_they_are_deleted() {
+    let world = database_copy();
+    let World { old, new, .. } = &world;
+    set(old, "sess:ann", "1");
+    world.edit(false);
+    let agent = world.stage.agent("a").start();
+    world.done(&agent).await;
+    let [from, to] = [new, old].map(|server| client(server.addr().port()));
+    let entry = json!({"client": to, "incoming": [{"from": from, "prefix": ""}]});
+    let error_of = async |role| test(&world.stage, &agent, role, entry.clone()).await.error;
+    assert_eq!(error_of("listed").await, None);
+
+    let expired: u8 = old.run(&["DEL", "cabloy-agent:left"]);
+    assert_eq!(expired, 1);
+    let error = error_of("unlisted").await.unwrap();
+    assert!(error.message.contains("delete those keys"), "{error:?}");
+
+    let _: u8 = old.run(&["DEL", "sess:ann"]);
+    assert_eq!(error_of("emptied").await, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_database_ends_while_a_role_that_stays_adds_keys() {
     let world = database_copy();
     set(&world.old, "sess:ann", "1");

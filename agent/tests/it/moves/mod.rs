@@ -3,6 +3,7 @@
 mod copies;
 mod evidence;
 mod failover;
+mod first_pass;
 mod foreign_keys;
 mod generic;
 mod native_results;

@@ -123,6 +123,9 @@ fn report(
             .iter()
             .find(|other| other.role == *role && other.to.server() == from);
         let mut message = match (rolling, progress, &details.awaited) {
+            _ if details.is_first_pass && progress.is_some_and(|progress| !progress.done) => {
+                "new pods become ready when all keys have a copy".into()
+            }
             (true, ..) if let Some(earlier) = earlier.filter(|_| pods.is_empty()) => {
                 message!["waits for the copy from ", earlier.from.server()]
             }
@@ -149,7 +152,7 @@ fn report(
     });
     let counts = progress
         .zip(left)
-        .map_or_default(|(progress, left)| format!(" ({} moved, {left} left)", progress.moved));
+        .map_or_default(|(progress, left)| describe_counts(&role_move.data, progress.moved, left));
     let role = role_move.canonical_role();
     let summary = match kind {
         _ if has_only_other_keys => format!("role {role}: all jobs have moved from {from} to {to}"),
@@ -168,6 +171,15 @@ fn report(
         message: message.written_for(&validated.identity.place()).to_string(),
     };
     (status, finding)
+}
+
+fn describe_counts(data: &MovedData, moved: u64, left: u64) -> String {
+    // Nothing counts the keys that a copy has yet to reach, so "0 left" would be a guess.
+    if left > 0 || matches!(data, MovedData::Jobs { .. }) {
+        format!(" ({moved} moved, {left} left)")
+    } else {
+        format!(" ({moved} moved)")
+    }
 }
 
 /// Returns the cause of a waiting move, with the ways out that are safe for this cause.
