@@ -13,13 +13,14 @@ local TYPES = {
   ['waiting-children'] = 'zset', failed = 'zset', ['repeat'] = 'zset', pc = 'string', id = 'string', meta = 'hash',
   events = 'stream',
 }
-local jobs, queues = {}, {}
+local jobs, queues, NO_PIECES, is_sorted = {}, {}, {}, true
 for i = 5, #ARGV, 2 do
-  local job = cmsgpack.unpack(ARGV[i + 1])
-  -- The field begins with the address of this server.
-  job.key, job.move = remembered .. string.match(ARGV[i], ' (.*)'), string.match(ARGV[i], ' (%S*)')
-  job.order, job.pieces, job.stamp = (job.order or 0) * #ARGV + i, job.pieces or {}, job.stamp or '1'
-  table.insert(jobs, job)
+  local job, previous = cmsgpack.unpack(ARGV[i + 1]), jobs[#jobs]
+  -- The field begins with the address of this server, and the ID of the move.
+  job.key = remembered .. string.sub(ARGV[i], string.find(ARGV[i], ' ', 1, true) + 1)
+  job.order, job.pieces, job.stamp = (job.order or 0) * #ARGV + i, job.pieces or NO_PIECES, job.stamp or '1'
+  is_sorted = is_sorted and (not previous or previous.order < job.order)
+  jobs[#jobs + 1] = job
   if not queues[job.prefix] then
     for name, wanted in pairs(TYPES) do
       local found = redis.call('TYPE', job.prefix .. name).ok
@@ -30,21 +31,27 @@ for i = 5, #ARGV, 2 do
     local is_paused, events = unpack(redis.call('HMGET', job.prefix .. 'meta', 'paused', 'opts.maxLenEvents'))
     local is_apart = is_paused and has_paused_list(job.prefix .. 'meta', job.prefix .. 'paused')
     queues[job.prefix] = {
-      is_paused = is_paused, events = has_events(job.prefix) and (events or 10000),
+      is_paused = is_paused, events = has_events(job.prefix) and (events or '10000'),
       list = job.prefix .. (is_apart and 'paused' or 'wait'),
       counter = tonumber(redis.call('GET', job.prefix .. 'id') or 0),
     }
   end
 end
-table.sort(jobs, function(one, other) return one.order < other.order end)
+if not is_sorted then
+  table.sort(jobs, function(one, other) return one.order < other.order end)
+end
 
 local function is_open(key)
   return redis.call('EXISTS', key) == 1 and redis.call('HEXISTS', key, 'finishedOn') == 0
 end
 
-local function write_values(job, key)
+local function write_values(job, key, is_free)
   for suffix, value in pairs(job.values) do
-    write(key .. suffix, value)
+    if is_free and suffix == '' and value[1] == 'hash' and #value[2] <= 2 * MAX_ELEMENTS then
+      redis.call('HSET', key, unpack(value[2]))
+    else
+      write(key .. suffix, value)
+    end
   end
   for suffix, piece in pairs(job.pieces) do
     redis.call('RENAME', piece .. staged, key .. suffix)
@@ -124,13 +131,16 @@ end
 
 -- Returns whether this server has the same job.
 local function is_duplicate(job, fields, is_taken)
+  if not is_taken and not job.group and not job.is_tick then
+    return false
+  end
   local key, is_failed = job.prefix .. job.id, job.state == 'failed'
   local other = is_taken and redis.call('TYPE', key).ok == 'hash' and fields_of(nil, key)
   local is_alike = other and other.timestamp == fields.timestamp and other.name == fields.name
   if is_alike and has_same_data(job, fields, other) then
     -- This server began as a copy of the other one.
     return true
-  elseif string.sub(job.id, 1, 7) == 'repeat:' and not is_failed then
+  elseif job.is_tick and not is_failed then
     local is_new = is_new_tick(job.id, fields)
     local is_replaced = is_new and has_other_tick(job, fields)
     -- The claims of the preload say exactly which tick of a native schedule has run.
@@ -150,7 +160,7 @@ end
 -- Lets a child name its parent, if the parent got a new ID. Returns the key of the parent.
 local function follow_parent(job, fields, key)
   local queue, id = split_parent(fields)
-  local known = redis.call('GET', remembered .. job.move .. ' ' .. string.sub(queue, #root + 1) .. ' ' .. id)
+  local known = redis.call('GET', remembered .. string.match(job.key, '%S*', #remembered + 1) .. ' ' .. string.sub(queue, #root + 1) .. ' ' .. id)
   local new_id = known and string.match(known, ' (.*)')
   if not new_id then
     return fields.parentKey
@@ -219,8 +229,7 @@ local counts = {moved = 0, duplicates = 0, renamed = 0}
 -- Removes a job that has finished without running its tick, because the job from the other server had claimed it. That
 -- one may have stalled, or wait for another attempt.
 local function remove_unrun_tick(prefix, id)
-  local is_tick = string.sub(id, 1, 7) == 'repeat:'
-  if is_tick and redis.pcall('HGET', prefix .. id, 'returnvalue') == '"cabloy:duplicate"' then
+  if redis.pcall('HGET', prefix .. id, 'returnvalue') == '"cabloy:duplicate"' then
     redis.call('ZREM', prefix .. 'completed', id)
     redis.call('UNLINK', prefix .. id)
   end
@@ -230,7 +239,10 @@ local function add(job)
   local prefix, id, state, queue = job.prefix, job.id, job.state, queues[job.prefix]
   job.copy = job.pieces[''] and job.pieces[''] .. staged
   local fields = fields_of(job.values[''], job.copy)
-  remove_unrun_tick(prefix, id)
+  if string.find(id, '^repeat:') then
+    job.is_tick = true
+    remove_unrun_tick(prefix, id)
+  end
   local is_taken = redis.call('EXISTS', prefix .. id) == 1
   if job.has_run or is_duplicate(job, fields, is_taken) then
     job.is_stored, counts.duplicates = true, counts.duplicates + 1
@@ -247,7 +259,7 @@ local function add(job)
     is_taken = redis.call('EXISTS', prefix .. id) == 1
   end
   job.written = prefix .. id
-  write_values(job, job.written)
+  write_values(job, job.written, true)
   local parent = fields.parentKey and follow_parent(job, fields, job.written)
   enqueue(job, fields, id)
   job.is_stored, counts.moved = true, counts.moved + 1

@@ -16,7 +16,10 @@ local taken, pieces, big_jobs = {}, {}, {}
 local function hand_over(field, content, job)
   taken[#taken + 1] = field
   taken[#taken + 1] = content
-  for suffix, key in pairs(job.pieces or {}) do
+  if not job.pieces then
+    return
+  end
+  for suffix, key in pairs(job.pieces) do
     local fields = suffix == '' and redis.pcall('HLEN', key)
     if type(fields) == 'number' and fields <= MAX_ELEMENTS then
       table.insert(big_jobs, {key, job.prefix .. job.id})
@@ -45,7 +48,7 @@ end
 redis.call('UNLINK', mark .. ':none')
 
 local PARTS = {':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'}
-local queue, native, prefix, source
+local queue, native, prefix, source, field_start
 local now, spent = clock(), 0
 local is_list = state == 'wait' or state == 'paused' or state == 'active'
 
@@ -102,25 +105,24 @@ end
 
 -- Stores a record in a hash. Only then removes its keys, because Redis does not roll back a script that fails.
 local function keep(job, key, values)
-  local name = move .. ' ' .. queue .. ' ' .. (state == 'repeat' and 'repeat ' or '') .. job.id
-  job.prefix, job.state, job.order, job.values = prefix, state, batch * 1000 + #taken, {}
+  local field = field_start .. job.id
+  job.order, job.values = batch * 1000 + #taken, values
   for suffix, value in pairs(values) do
     spent = spent + cost(value)
-    if value[2] then
-      job.values[suffix] = value
-    else
-      job.pieces = job.pieces or {}
-      job.pieces[suffix] = root .. 'cabloy-agent:piece:' .. name .. suffix
+    if not value[2] then
+      values[suffix], job.pieces = nil, job.pieces or {}
+      job.pieces[suffix] = root .. 'cabloy-agent:piece:' .. string.sub(field, #address + 2) .. suffix
     end
   end
-  local content, field = cmsgpack.pack(job), address .. ' ' .. name
+  local content = cmsgpack.pack(job)
   local is_new_kind = state == 'failed' or state == 'repeat' or job.pieces or job.next
   redis.call('HSET', is_new_kind and moving_more or moving, field, content)
   for suffix in pairs(values) do
-    if job.values[suffix] then
-      redis.call('UNLINK', key .. suffix)
-    else
-      redis.call('RENAME', key .. suffix, job.pieces[suffix])
+    redis.call('UNLINK', key .. suffix)
+  end
+  if job.pieces then
+    for suffix, piece in pairs(job.pieces) do
+      redis.call('RENAME', key .. suffix, piece)
     end
   end
   hand_over(field, content, job)
@@ -132,7 +134,7 @@ local function take_repeatable(member, score)
     return false
   end
   local key = source .. ':' .. member
-  keep({id = member, score = score}, key, {[''] = read(key)})
+  keep({id = member, score = score, prefix = prefix, state = state}, key, {[''] = read(key)})
   return true
 end
 
@@ -154,16 +156,17 @@ local function take_job(id, score)
       values[suffix] = read(key .. suffix)
     end
   end
-  local job = {id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts)}
-  job.has_run = state ~= 'failed' and is_claimed_by_other(id, fields) or nil
-  job.is_native = is_native(fields.rjk) and true or nil
+  local job = {
+    id = id, score = score, stamp = fields.timestamp, counted = is_counted(id, fields.opts), prefix = prefix, state = state,
+    has_run = state ~= 'failed' and is_claimed_by_other(id, fields) or nil, is_native = is_native(fields.rjk) and true or nil,
+  }
   local owner = fields.deid and prefix .. 'de:' .. fields.deid
   if owner and redis.call('GET', owner) == id then
     -- The record has no place for pieces of the next job.
     job.group, job.next = {fields.deid, redis.call('PTTL', owner)}, read(prefix .. 'dn:' .. fields.deid, math.huge)
   end
   keep(job, key, values)
-  if not values[''][2] then
+  if not values[''] then
     -- End the batch at a big job. While the agent copies it, no worker can take the other jobs of the batch.
     spent = BUDGET
   end
@@ -195,7 +198,7 @@ local function take_from_queue()
     if not (state == 'repeat' and take_repeatable or take_job)(id, score) then
       skipped = skipped + 1
     elseif is_list then
-      redis.call('LREM', source, -1, id)
+      redis.call('LREM', source, '-1', id)
       spent = spent + skipped
     else
       redis.call('ZREM', source, id)
@@ -209,6 +212,7 @@ for at = 10 + 3 * drained, #ARGV, 3 do
   queue, native = ARGV[at], ARGV[at + 1] == '1' and ARGV[at + 2]
   prefix = root .. queue .. ':'
   source = prefix .. state
+  field_start = address .. ' ' .. move .. ' ' .. queue .. ' ' .. (state == 'repeat' and 'repeat ' or '')
   if not take_from_queue() then
     return {drained, skipped, 0, taken, pieces, big_jobs}
   end

@@ -37,9 +37,9 @@ end
 
 -- Returns the work for a value, in the unit of bytes.
 local function cost(value)
-  local work = 0
-  for _, element in ipairs(type(value[2]) == 'table' and value[2] or {value[2] or ''}) do
-    work = work + 100 + #element
+  local work, elements = 0, type(value[2]) == 'table' and value[2] or {value[2] or ''}
+  for i = 1, #elements do
+    work = work + 100 + #elements[i]
   end
   return work
 end
