@@ -7,7 +7,9 @@ const net = require('net');
 const path = require('path');
 const { giveUp, reportMissing } = require('./hooks.cjs');
 
-const SOCKET = path.join(process.env.CABLOY_STATE_DIR || '/etc/cabloy/state', 'app.sock');
+const STATE_DIR = process.env.CABLOY_STATE_DIR || '/etc/cabloy/state';
+const SOCKET = path.join(STATE_DIR, 'app.sock');
+const PRELOAD_SOCKET = path.join(STATE_DIR, 'preload.sock');
 
 /** Interval between two checks of the connection and of the report. */
 const INTERVAL_MS = 250;
@@ -110,4 +112,32 @@ function reportUnwatched(parts, cause) {
   linkOfUnwatched = linkOfUnwatched || new AgentLink(() => ({ started: true, ...reportMissing() }));
 }
 
-module.exports = { AgentLink, NODE_OPTIONS, counts, reportUnwatched };
+/** The connection is the whole report. It ends with the agent, and the next agent gets another one. */
+function keepReporting() {
+  const tryAgain = () => setTimeout(keepReporting, INTERVAL_MS).unref();
+  if (!fs.existsSync(PRELOAD_SOCKET)) {
+    tryAgain();
+    return;
+  }
+  // Each error also closes the socket.
+  net
+    .connect(PRELOAD_SOCKET)
+    .unref()
+    .resume()
+    .on('error', () => {})
+    .on('close', tryAgain);
+}
+
+let isReporting = false;
+
+/**
+ * Tells the agent that the app has the preload, which a new pod needs to become ready. Only the app may call this:
+ * npm, an exec probe and a command have the preload even if a start script drops it.
+ */
+function reportPreload() {
+  if (isReporting || process.env.CABLOY_RUNNER) return;
+  isReporting = true;
+  keepReporting();
+}
+
+module.exports = { AgentLink, NODE_OPTIONS, counts, reportPreload, reportUnwatched };

@@ -133,6 +133,7 @@ function hookLoader(loader, filename, readBoot4, drain) {
   let current;
   loader.loadConfig = function cabloyLoadConfig() {
     current = read();
+    if (current) require('./agent.cjs').reportPreload();
     const result = loadConfig.apply(this, arguments);
     loadedConfig = this.config;
     if (current) orExit(() => applyClients(this.config, current));

@@ -133,7 +133,10 @@ function hookConfig(app, configure) {
  */
 function install(configure, isApp) {
   const startDrain = hookShutdown();
-  if (isApp) startDrain();
+  if (isApp) {
+    require('./agent.cjs').reportPreload();
+    startDrain();
+  }
   let isFound = false;
   /** @type {Startups | undefined} */
   let startups;
@@ -150,6 +153,7 @@ function install(configure, isApp) {
   function set(app) {
     Object.defineProperty(globalThis, '__app__', { value: app, writable: true, enumerable: true });
     isFound = true;
+    require('./agent.cjs').reportPreload();
     const { VONA, checkNames } = require('./private-names.cjs');
     if (checkNames(VONA, 'creation', app)) hookConfig(app, configure);
     if (!isMainThread()) return;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cabloy_model::names::PRELOAD_FILE;
 use cabloy_model::reports::agent_status::AppStatus;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
@@ -111,8 +112,10 @@ impl Agent {
         let app_client = watch::Sender::new(None);
         let app_worker = watch::Sender::new(None);
 
-        let commands = Arc::new(CommandRunner::new(state_dir, options.boot_dir.as_deref()));
+        let boot_dir = options.boot_dir.as_deref();
+        let commands = Arc::new(CommandRunner::new(state_dir, boot_dir));
         let pod = Arc::new(Pod {
+            needs_preload: boot_dir.is_some_and(|dir| dir.join(PRELOAD_FILE).exists()),
             commands: Arc::clone(&commands),
             ..Pod::new(
                 options.identity.clone(),
@@ -177,6 +180,12 @@ impl Agent {
         );
         if let Some(socket) = control {
             tasks.spawn("drain", socket.serve(drainer.clone()));
+        }
+        if let Some(dir) = state_dir
+            && pod.needs_preload
+        {
+            let report = pod::preload_report::receive_report(pod.clone(), dir.to_owned());
+            tasks.spawn("preload", report);
         }
 
         // Schedules and startup tasks

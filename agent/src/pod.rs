@@ -14,6 +14,7 @@ pub(crate) mod expected_calls;
 pub(crate) mod history;
 mod identity;
 mod leadership_view;
+pub(crate) mod preload_report;
 mod readiness;
 pub(crate) mod shutdown;
 pub mod tasks;
@@ -50,6 +51,8 @@ pub(crate) struct Pod {
     pub app: watch::Receiver<AppStatus>,
     /// Reports of the app's processes.
     pub processes: watch::Sender<Processes>,
+    /// Whether the pod's boot files have the preload.
+    pub needs_preload: bool,
     pub commands: Arc<command_runner::CommandRunner>,
     /// Whether the pod is about to end. Never reset.
     pub draining: watch::Sender<bool>,
@@ -81,6 +84,7 @@ impl Pod {
             config,
             app,
             processes: watch::Sender::default(),
+            needs_preload: false,
             commands: Arc::default(),
             draining: watch::Sender::new(false),
             gate: watch::Sender::new(false),

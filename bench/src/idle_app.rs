@@ -114,6 +114,7 @@ async fn start_without_us(settings: &Settings) -> anyhow::Result<Shop<RealApp>> 
     let port = shop.app.redis.addr().port().to_string();
     shop.deploy(
         &release()
+            .without_link_to_agent()
             .env("NODE_OPTIONS", "")
             .env("REDIS_DEFAULT_PORT", port),
     );

@@ -152,6 +152,8 @@ pub(crate) struct MissingSchedule {
 pub struct Processes {
     /// Whether the resource lets the agent act on their reports.
     pub(crate) are_watched: bool,
+    /// Whether one of them has reported that it has loaded the preload.
+    pub(crate) have_preload: bool,
     pub(crate) reports: BTreeMap<u64, ProcessReport>,
     /// Sum of the counts of all processes, also of those that have ended.
     pub(crate) totals: Counts,

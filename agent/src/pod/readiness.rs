@@ -22,7 +22,7 @@ pub(crate) enum NotReady {
     GateClosed,
     #[error("a process of the app has not finished its own startups")]
     AppStartups,
-    #[error("no process of the app has reported yet")]
+    #[error("no process of the app has reported its startups yet")]
     NoReport,
 }
 
@@ -40,7 +40,8 @@ impl Pod {
             return Ok(());
         };
         let are_ready = self.processes.borrow().are_ready();
-        // `None`: no process has reported. An app without the preload never does, and must still become ready.
+        // `None`: no process has reported its startups. The preload may not find them in this
+        // version of the framework, and the pod must still become ready.
         match are_ready {
             Some(false) => Err(NotReady::AppStartups),
             None if self.expects_report(&loaded) => Err(NotReady::NoReport),

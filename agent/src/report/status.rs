@@ -3,6 +3,7 @@
 //! The operator and the notifications learn what is wrong in a pod from this document. This module collects the state
 //! of each feature, and lists causes before their effects. [`problems`] writes the messages.
 
+mod missing_preload;
 mod missing_runner;
 mod problems;
 
@@ -114,15 +115,25 @@ impl Overview {
                 .collect(),
             switchovers: self.roles.switchovers.all(),
         };
+        self.explain_start(&config, &mut status);
+        status
+    }
+
+    /// Adds what the operator's scripts, or their absence, show of the app's start.
+    fn explain_start(&self, config: &ConfigState, status: &mut AgentStatus) {
         if self.pod.commands.holds_app() && !status.app.healthy {
             status.app.message = Some("it starts after the commands of its startup tasks".into());
         }
+        if self.pod.lacks_preload()
+            && let Some(waited) = self.pod.app_age()
+        {
+            missing_preload::report(waited, status);
+        }
         if let (Some(runner), Some(loaded)) = (self.pod.commands.missing(), &config.loaded) {
-            missing_runner::report(&runner, &loaded.file, &mut status);
+            missing_runner::report(&runner, &loaded.file, status);
         }
         let processes = self.pod.processes.borrow();
-        processes.report_running_startup(&mut status, jiff::Timestamp::now());
-        status
+        processes.report_running_startup(status, jiff::Timestamp::now());
     }
 
     /// A process connects before it serves. If the app answers and none ever has, the preload has not found the

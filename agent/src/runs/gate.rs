@@ -2,7 +2,7 @@
 //!
 //! A pod must get no requests before, for example, the migration of its revision has succeeded, even if another pod
 //! runs it. This task executes the decisions of [`cabloy_engine::gate`]: it calls the app for the tasks that run once
-//! per pod, and polls the ledger for the others.
+//! per pod, and polls the ledger for the others. The gate also waits for the report of the preload.
 
 mod closed_reason;
 
@@ -79,6 +79,7 @@ pub(crate) async fn watch_gate(
     let mut closed_reason = ClosedReason::default();
     if gate_file.as_ref().is_some_and(|file| file.exists()) {
         gate.open();
+        runs.pod.gate.send_replace(true);
     }
     let config_due = Instant::now() + CONFIG_TIMEOUT;
 
@@ -181,9 +182,11 @@ fn awaits_redis(pod: &Pod, loaded: &LoadedConfig, tests: &watch::Receiver<Tests>
 fn observe_capabilities(pod: &Pod) -> Capabilities {
     let app = pod.app.borrow().clone();
     let boot = pod.processes.borrow().boot_state(app.healthy);
+    // Without the preload, the app would run a startup task on the servers of its image.
+    let is_configured = !pod.awaits_preload();
     Capabilities {
-        takes_calls: takes_calls(&app),
-        has_booted: boot == BootState::Done,
+        takes_calls: is_configured && takes_calls(&app),
+        has_booted: is_configured && boot == BootState::Done,
         has_runner: pod.commands.is_connected(),
         command_slots: pod.commands.slots(),
     }
@@ -278,7 +281,8 @@ fn publish_state(
         }
     }
 
-    if gate.is_open() {
+    let awaits_preload = runs.pod.awaits_preload();
+    if gate.is_open() && !awaits_preload {
         let was_open = runs.pod.gate.send_replace(true);
         if !was_open {
             tracing::info!("gate open");
@@ -290,7 +294,7 @@ fn publish_state(
         }
     }
 
-    let candidacy = gate.candidacy(elect, now);
+    let candidacy = gate.candidacy(elect && !awaits_preload, now);
     runs.startups
         .candidacy
         .send_if_modified(|before| std::mem::replace(before, candidacy) != candidacy);

@@ -41,6 +41,7 @@ mod native_data;
 mod notifications;
 mod outdated_config;
 mod preload;
+mod preload_report;
 mod probe;
 mod queues;
 mod recovery;

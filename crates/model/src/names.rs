@@ -129,5 +129,8 @@ pub fn role_file(role: &str) -> String {
 /// Socket in [`STATE_DIR`] on which the app's processes report to the agent.
 pub const APP_SOCKET: &str = "app.sock";
 
+/// Socket in [`STATE_DIR`] on which the preload reports that the app has loaded it.
+pub const PRELOAD_SOCKET: &str = "preload.sock";
+
 /// Maximum size of the name of the person who cancels a run or removes jobs, in bytes.
 pub const MAX_PERSON: usize = 128;

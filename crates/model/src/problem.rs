@@ -260,8 +260,9 @@ problems! {
         ///
         /// Correct `workloads[].container`. The message lists the containers of the workload.
         ContainerNotFound: Error, Operator, Operator, ClusterNotReady, None;
-        /// The manifest of a workload sets `NODE_OPTIONS` itself, so new pods would lack the operator's scripts. Its
-        /// deploy waits, or else its pods wait for no migration, run no command, and use the Redis of the image.
+        /// The manifest of a workload sets `NODE_OPTIONS` itself, so the operator cannot add its
+        /// scripts. The first deploy of a new Deployment waits. Other pods wait for no migration,
+        /// run no command, and use the Redis of the image.
         ///
         /// Move its flags to `workloads[].nodeOptions`, and remove the variable from the manifest.
         NodeOptionsConflict: Error, Operator, Operator, ClusterNotReady, None;
@@ -615,6 +616,15 @@ problems! {
         /// `app.port` and `app.healthPath`. An app without CabloyJS needs `framework: generic`. See
         /// `docs/guides/troubleshooting.md#a-run-ends-with-its-app`.
         AppUnhealthy: Transient, App, Agent, ClusterNotReady, AppLog, [Blocks, LikelyCause];
+        /// The app has started without the preload, so it has the Redis settings of its image
+        /// instead of the resource's. A new pod does not become ready, but its workers can take
+        /// jobs. A pod that already serves stays ready.
+        ///
+        /// If an entrypoint or an npm script sets `NODE_OPTIONS`, let it keep the present value.
+        /// Move the flags of `node-options` in `.npmrc` to `workloads[].nodeOptions`. An app
+        /// without CabloyJS or Vona needs `framework: generic`. See
+        /// `docs/operate/deploys.md#flags-of-nodejs`.
+        PreloadMissing: Error, Pods, Agent, ClusterNotReady, None, [Blocks, LikelyCause];
         /// A pod has no command runner, which starts commands in the app's container. So the pod cannot run a
         /// startup task, and its app may start before a migration.
         ///

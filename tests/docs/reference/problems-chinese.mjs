@@ -56,8 +56,10 @@ export const LONGER_ADVICE = {
   ScheduleMissing:
     '应用无法添加某个任务，或者无法进行比较。它每分钟重试一次。一个任务添加失败不影响其他任务。请排除提示信息中的错误，例如无效的 repeat 选项，或者缺少 Redis 权限。',
   TicksNotRepeated: '任务已恢复正常，但仍有失败或错过的调度。请用 `cabloy run NAME --failed` 补执行，或者忽略它们。',
+  PreloadMissing:
+    '应用启动时没有加载预加载脚本，所以它使用镜像中的 Redis 配置，而不是资源中的。新 Pod 不会就绪，但其中的 worker 仍可能领取作业。已经在提供服务的 Pod 保持就绪。如果入口脚本或 npm 脚本设置了 `NODE_OPTIONS`，请让它保留原有的值。请把 `.npmrc` 中 `node-options` 的参数移到 `workloads[].nodeOptions`。不使用 CabloyJS 或 Vona 的应用需要 `framework: generic`。',
   NodeOptionsConflict:
-    '工作负载的清单自己设置了 `NODE_OPTIONS`，所以新 Pod 没有 Operator 的脚本：它们不等待迁移，也不执行命令，框架应用还会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
+    '工作负载的清单自己设置了 `NODE_OPTIONS`，所以 Operator 无法添加自己的脚本。新建 Deployment 的第一次发布会等待。其他 Pod 不等待迁移，也不执行命令，框架应用还会使用镜像中的 Redis。请把其中的参数移到 `workloads[].nodeOptions`，并从清单中删除这个变量。',
   NameConflict: '清单使用了 agent 需要的名称或端口。请给提示中的对象改名。如果是端口，请给该容器换一个端口；容器并不监听它时，删除声明即可。',
   ConfigMapConflict: 'Pod 需要一个 ConfigMap，但别人已经创建了同名的对象。请给那个 ConfigMap 或 CabloyCluster 改名。',
   OtherDatabase:

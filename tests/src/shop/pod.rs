@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use cabloy_model::names::PRELOAD_SOCKET;
 use cabloy_model::reports::agent_status::AgentStatus;
 use cabloy_plan::{AgentPod, items_of};
-use cabloy_testkit::pod::{Agent, Files, Pod};
+use cabloy_testkit::pod::{Agent, Files, Pod, SOON};
 use cabloy_testkit::port::free_port;
 use cabloy_testkit::process::{self, Group};
 use jiff::Timestamp;
@@ -153,7 +157,23 @@ impl LocalPod {
             env,
             log: self.dir.join("app.log"),
         })?;
+
+        let is_agent_hidden = self.revision.release.env.contains_key("CABLOY_STATE_DIR");
+        if self.preload().exists() && (self.app.is_none() || is_agent_hidden) {
+            self.report_preload();
+        }
         Ok(())
+    }
+
+    /// Reports in place of a preload that cannot: its app runs inside the test, or sees no agent.
+    fn report_preload(&self) {
+        let socket = self.dir.join("state").join(PRELOAD_SOCKET);
+        let deadline = Instant::now() + SOON;
+        thread::spawn(move || {
+            while UnixStream::connect(&socket).is_err() && Instant::now() < deadline {
+                thread::sleep(Duration::from_millis(20));
+            }
+        });
     }
 
     pub(super) fn drain(&mut self) {

@@ -67,7 +67,8 @@ impl Release {
         self.env("FX_KEEP_JOBS", "1")
     }
 
-    /// Hides the agent from the preload. The framework then writes its own schedules.
+    /// Hides the agent from the preload. The framework then writes its own schedules. The pod
+    /// still becomes ready.
     pub fn without_link_to_agent(self) -> Self {
         self.env("CABLOY_STATE_DIR", "/nonexistent")
     }

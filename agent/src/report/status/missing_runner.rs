@@ -18,8 +18,8 @@ use crate::pod::command_runner::MissingRunner;
 /// Time in which the app replaces a runner that has ended.
 const REPLACEMENT_TIME: Duration = Duration::from_secs(15);
 
-const KEEP_THE_VARIABLE: &str = "if an entrypoint sets NODE_OPTIONS, let it keep the present \
-    value, as in NODE_OPTIONS=\"$NODE_OPTIONS --max-old-space-size=512\"";
+pub(super) const KEEP_THE_VARIABLE: &str = "if an entrypoint sets NODE_OPTIONS, let it keep the \
+    present value, as in NODE_OPTIONS=\"$NODE_OPTIONS --max-old-space-size=512\"";
 
 /// Adds the lack of the runner to a status, in place of its symptoms.
 pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut AgentStatus) {

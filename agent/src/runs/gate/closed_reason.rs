@@ -23,7 +23,7 @@ impl ClosedReason {
         gate: &StartupGate,
         tests: &watch::Receiver<Tests>,
     ) {
-        if gate.is_open() || !tracing::enabled!(tracing::Level::DEBUG) {
+        if *pod.gate.borrow() || !tracing::enabled!(tracing::Level::DEBUG) {
             return;
         }
         let tests = tests.borrow().clone();
@@ -69,6 +69,9 @@ fn describe(pod: &Pod, gate: &StartupGate, tests: &Tests) -> String {
     }
 
     let tasks = describe_unfinished_tasks(pod, gate);
+    if pod.awaits_preload() {
+        return format!("the preload has not reported; unfinished startup tasks: {tasks}");
+    }
     let app = pod.app.borrow();
     if app.healthy {
         return format!("startup tasks are not done: {tasks}");

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Finding;
+use cabloy_model::adoption::ClientsReport;
 use cabloy_model::message;
 use cabloy_model::message::Message;
 use cabloy_model::problem::{ProblemKind, Source};
@@ -37,6 +38,7 @@ pub struct Report<'a> {
 #[must_use]
 pub fn findings(reports: &[Report<'_>]) -> Vec<Finding> {
     let mut superseded = None;
+    let mut without_preload = None;
     let mut problems: BTreeMap<&Problem, Vec<&Report<'_>>> = BTreeMap::new();
     for report in reports {
         for problem in problems_of(report.status) {
@@ -52,6 +54,9 @@ pub fn findings(reports: &[Report<'_>]) -> Vec<Finding> {
                 }
                 // Only new pods can have the Secrets that a role has needed since the last edit.
                 ProblemKind::MissingSecret if report.has_old_configuration => {}
+                ProblemKind::NotWatched if serves_without_preload(problem, report.status) => {
+                    without_preload = Some(missing_preload(report.pod));
+                }
                 _ => problems.entry(problem).or_default().push(report),
             }
         }
@@ -60,7 +65,24 @@ pub fn findings(reports: &[Report<'_>]) -> Vec<Finding> {
         .into_iter()
         .map(|(problem, reports)| finding(problem, &reports))
         .chain(superseded)
+        .chain(without_preload)
         .collect()
+}
+
+/// Until 0.9: an agent of 0.7.0 has no field for this. As leader, it gives a hint with these words
+/// while no process reports. Its report on the Redis clients is empty if none ever has.
+fn serves_without_preload(hint: &Problem, status: &AgentStatus) -> bool {
+    hint.message.starts_with("the preload does not report, so")
+        && status.ready
+        && status.redis_clients == Some(ClientsReport::default())
+}
+
+fn missing_preload(pod: &str) -> Finding {
+    let message = format!(
+        "the app has started without the preload, so it serves with its own Redis settings: if an \
+         entrypoint sets NODE_OPTIONS, let it keep the present value (pod {pod})"
+    );
+    Finding::new(ProblemKind::PreloadMissing, message)
 }
 
 fn problems_of(status: &AgentStatus) -> impl Iterator<Item = &Problem> {
@@ -156,4 +178,42 @@ pub fn no_leader(agents: &[&AgentStatus], unreachable: &[&str]) -> Finding {
         "no leader: no healthy pod is ready for schedules yet".to_owned()
     };
     Finding::new(ProblemKind::NoLeader, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hint_of_an_old_leader_whose_app_never_had_the_preload_is_an_error() {
+        let silent = "the preload does not report, so startups and skipped ticks are not watched";
+        let never = || Some(ClientsReport::default());
+        for (words, redis_clients, expected) in [
+            (silent, never(), ProblemKind::PreloadMissing),
+            (silent, None, ProblemKind::NotWatched),
+            ("only 5 are watched", never(), ProblemKind::NotWatched),
+        ] {
+            let status = AgentStatus {
+                ready: true,
+                redis_clients,
+                problems: vec![Problem {
+                    reason: ProblemKind::NotWatched,
+                    message: words.into(),
+                    path: None,
+                }],
+                ..AgentStatus::default()
+            };
+            let report = Report {
+                pod: "web-1",
+                status: &status,
+                fault: None,
+                termination: None,
+                may_be_restarting: false,
+                has_old_revision: false,
+                has_old_configuration: false,
+            };
+            let kinds: Vec<_> = findings(&[report]).iter().map(Finding::kind).collect();
+            assert_eq!(kinds, [expected], "{words}");
+        }
+    }
 }

@@ -64,6 +64,7 @@ pub(super) fn reason(reason: &str) -> &str {
         ProblemKind::MissingSecret => "缺少 Secret",
         ProblemKind::UnknownRevision => "Pod 版本未知",
         ProblemKind::AppUnhealthy => "应用不健康",
+        ProblemKind::PreloadMissing => "应用没有加载预加载脚本",
         ProblemKind::NoRunner => "该 Pod 无法执行命令",
         ProblemKind::NodeOptionsOverridden => "envFrom 中的 NODE_OPTIONS 未生效",
         ProblemKind::EnvironmentMismatch => "命令的用户或变量与应用不同",
@@ -234,6 +235,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::EnvironmentMismatch => {
             "请在 wait-on 等辅助程序前写上 NODE_OPTIONS=，或者在资源清单中也设置这些变量，并把切换用户的步骤改成 runAsUser。"
         }
+        Kind::PreloadMissing => "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。",
         Kind::NoRunner => {
             "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"
         }

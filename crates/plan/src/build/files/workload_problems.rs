@@ -77,7 +77,8 @@ fn symptom(pod: &AgentPod, observed: &ObservedState) -> Option<Message> {
     }
     let name = &pod.name;
     let symptom = observed
-        .problem(pod, ProblemKind::NoRunner)
+        .problem(pod, ProblemKind::PreloadMissing)
+        .or_else(|| observed.problem(pod, ProblemKind::NoRunner))
         .or_else(|| observed.app_problem(pod))?;
     Some(
         message!["pod {name}: ", symptom]
