@@ -300,7 +300,7 @@ async fn nightly_a_release_with_its_own_flags_waits_and_continues_after_kubernet
 
 #[tokio::test]
 #[ignore = "e2e"]
-async fn nightly_a_new_worker_waits_and_the_advised_undo_of_a_waiting_deploy_keeps_the_release() {
+async fn nightly_a_new_worker_waits_for_the_migration() {
     let app = App::new(require_node!(), "later").await;
     app.apply_migration().await;
     app.deploy(&[web(1)]).await;
@@ -309,27 +309,6 @@ async fn nightly_a_new_worker_waits_and_the_advised_undo_of_a_waiting_deploy_kee
     app.until_noted("worker 2").await;
     app.until_ready().await;
     assert!(!app.notes().contains("unmigrated"), "{}", app.notes());
-
-    app.deploy(&[with_own_flags(web(3)), container("worker", 4000, 3)])
-        .await;
-    let option = until("the advice", POD, async || {
-        let get = ["get", "cabloycluster/shop", "--output=json"];
-        let resource = app.stage.kubectl(&get).await;
-        let mut words = resource.split([' ', ',']);
-        let option = words.find(|word| word.starts_with("--to-revision="));
-        option.map(str::to_owned)
-    })
-    .await;
-    app.stage.kubectl(&["rollout", "undo", WEB, &option]).await;
-    app.until_ready().await;
-    let image = "--output=jsonpath={.spec.template.spec.containers[*].image}";
-    let images = app.stage.kubectl(&["get", WEB, image]).await;
-    assert_eq!(
-        images,
-        [&web(2)["image"]; 2]
-            .map(|name| name.as_str().unwrap())
-            .join(" ")
-    );
 }
 
 #[tokio::test]
@@ -382,12 +361,24 @@ async fn nightly_deploys_continue_after_ten_minutes_by_a_pause_or_by_the_return_
 async fn an_app_with_recreate_is_never_left_without_pods() {
     let app = App::new(require_node!(), "recreate").await;
     app.apply_migration().await;
-    for (container, note) in [(web(1), "app 1"), (with_own_flags(web(2)), "app 2")] {
+    let recreated = |container: Value| {
         let mut deployment = app.deployment(&[container]);
         deployment["spec"]["strategy"] = json!({"type": "Recreate"});
-        app.stage.apply(&deployment.to_string()).await;
-        app.until_noted(note).await;
-    }
+        deployment.to_string()
+    };
+    app.stage.apply(&recreated(web(1))).await;
+    app.until_noted("app 1").await;
+    app.until_ready().await;
+
+    // The release loses the injected fields, and its probe keeps the operator from adding them.
+    let mut next = web(2);
+    next["startupProbe"] = json!({"tcpSocket": {"port": 7002}, "failureThreshold": 30});
+    let namespace = app.stage.namespace();
+    let replace = ["replace", "--namespace", namespace, "--filename=-"];
+    let manifest = recreated(next);
+    let output = app.stage.cluster.kubectl_with(&replace, &manifest).await;
+    assert!(output.status.success(), "{}", output.stderr);
+    app.until_noted("app 2").await;
     assert!(
         app.notes().starts_with("migrate 1\napp 1 migrated"),
         "{}",

@@ -35,11 +35,19 @@ spec:
           task.?run.orValue('') != 'OncePerPod' && task.?gate.orValue('') != 'None')
     - name: hasPreload
       expression: params.spec.app.framework != 'generic'
+    - name: isFirstRevision
+      expression: variables.annotations[?'deployment.kubernetes.io/revision'].orValue('') == '1'
+    # The status names a boot ConfigMap for as long as the Deployment or one of its pods has the fields. An app that
+    # serves without them loses nothing by a further release without them, and the operator may never add them.
+    - name: hasHadFields
+      expression: >-
+        params.?status.?workloads.orValue([]).exists(workload, workload.kind == 'Deployment' && has(workload.boot) &&
+          object.metadata.?ownerReferences.orValue([]).exists(owner, owner.name == workload.name))
     # A ReplicaSet does not name the strategy. But with Recreate it has no surge, and gets all pods at once. An app
     # that is scaled to zero looks the same, and has no old pods either.
     - name: oldPodsAreGone
       expression: >-
-        variables.annotations[?'deployment.kubernetes.io/revision'].orValue('') != '1' &&
+        !variables.isFirstRevision &&
         variables.annotations[?'deployment.kubernetes.io/max-replicas'].orValue('') == string(object.spec.replicas) &&
         variables.annotations[?'deployment.kubernetes.io/desired-replicas'].orValue('') == string(object.spec.replicas)
     - name: isExempt
@@ -64,10 +72,21 @@ spec:
         variables.hasPreload || variables.migrations.exists(task, has(task.target.command))
           ? size(variables.imagesWithScript) > 0 && !variables.hasUngatedContainer
           : object.spec.template.spec.?initContainers.orValue([]).exists(container, container.name == 'cabloy-agent')
+    # An edit of the resource can ask for the first script. If the operator cannot apply that edit, the fields that
+    # the Deployment has are all that will come. Fields with a script also have the second of these variables.
+    - name: keepsFormerFields
+      expression: >-
+        params.?status.?observedGeneration.orValue(0) == params.metadata.generation &&
+        params.?status.?conditions.orValue([]).exists(condition,
+          condition.type in ['Accepted', 'WorkloadsApplied'] && condition.status == 'False') &&
+        object.spec.template.spec.containers.exists(container,
+          container.?env.orValue([]).exists(variable, variable.name == 'CABLOY_BOOT_DIR') &&
+          !container.?env.orValue([]).exists(variable, variable.name == 'CABLOY_REPLACED_NODE_OPTIONS'))
   validations:
     - expression: >-
         !variables.isListed || !(variables.hasPreload || size(variables.migrations) > 0) ||
-        variables.isExempt || variables.hasFields
+        !(variables.isFirstRevision || variables.hasHadFields) ||
+        variables.isExempt || variables.hasFields || variables.keepsFormerFields
       messageExpression: >-
         'the pods wait for the settings of CabloyCluster ' + params.metadata.name + ': if that lasts, run cabloy status'
 ---

@@ -180,7 +180,8 @@ pub struct WorkloadStatus {
     pub updated: Option<i32>,
     /// Number of ready pods that have no agent, as during the first rollout. Absent if none.
     pub ready_without_agent: Option<i32>,
-    /// ConfigMap with the configuration that new pods read at startup.
+    /// ConfigMap with the configuration that new pods read at startup. If the workload has lost
+    /// its injected fields, that of the pods which still have them.
     pub boot: Option<String>,
     /// Version of the agents.
     pub agent_version: Option<String>,

@@ -178,6 +178,7 @@ impl StatusBuilder<'_> {
             self.findings
                 .push(Finding::new(error.kind(), error.to_string()));
         }
+        workloads::update_boots(&mut self.status.workloads, self.observed);
         let listed = self.observed.workloads.keys();
         let waiting =
             listed.filter_map(|workload| workloads::waiting_deploy(workload, self.observed));

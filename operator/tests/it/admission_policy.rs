@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const CRD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../crds/cabloyclusters.yaml");
 
 /// The API server looks for a new CRD every 30 s.
-const DISCOVERY: Duration = Duration::from_secs(90);
+pub const DISCOVERY: Duration = Duration::from_secs(90);
 
 async fn apply(cluster: &Cluster, namespace: &str, manifest: &str) {
     let apply = [
@@ -63,7 +63,44 @@ fn replica_set() -> Value {
     })
 }
 
-async fn until_waits(cluster: &Cluster, namespace: &str, replica_set: &Value, expected: bool) {
+pub fn first_replica_set() -> Value {
+    let mut first = replica_set();
+    first["metadata"]["annotations"]["deployment.kubernetes.io/revision"] = json!("1");
+    first
+}
+
+/// Installs the policies on deploys for one namespace.
+pub async fn install_policies(cluster: &Cluster, namespace: &str) {
+    let watched = format!("--set=watchNamespaces={{{namespace}}}");
+    let template = [
+        "template",
+        CHART,
+        "--kube-version=1.30.0",
+        "--namespace",
+        namespace,
+        watched.as_str(),
+        "--show-only=templates/injectedfirst.yaml",
+        "--show-only=templates/nodeoptions.yaml",
+    ];
+    apply(cluster, namespace, &cluster.helm(&template).await.success()).await;
+}
+
+/// Writes the status of a Deployment that the operator has injected.
+async fn record_injection(cluster: &Cluster) {
+    let web = json!({"kind": "Deployment", "name": "web", "state": "Applied", "boot": "boot"});
+    let status = format!("--patch={}", json!({"status": {"workloads": [web]}}));
+    let patch = [
+        "patch",
+        "cabloycluster/shop",
+        "--namespace=default",
+        "--subresource=status",
+        "--type=merge",
+        status.as_str(),
+    ];
+    let _ = cluster.kubectl(&patch).await.success();
+}
+
+pub async fn until_waits(cluster: &Cluster, namespace: &str, replica_set: &Value, expected: bool) {
     let create = [
         "create",
         "--dry-run=server",
@@ -89,15 +126,7 @@ async fn until_waits(cluster: &Cluster, namespace: &str, replica_set: &Value, ex
 async fn only_a_replica_set_that_needs_the_fields_waits_whenever_the_crd_is_installed() {
     let cluster = &Cluster::start(Shape::ControlPlane).unwrap();
     let other = cluster.namespace("other").await;
-    let only_policy = "--show-only=templates/injectedfirst.yaml";
-    let template = [
-        "template",
-        CHART,
-        "--kube-version=1.30.0",
-        "--set=watchNamespaces={default}",
-        only_policy,
-    ];
-    apply(cluster, "default", &cluster.helm(&template).await.success()).await;
+    install_policies(cluster, "default").await;
     let plain = replica_set();
     let waits = async |replica_set: &Value, expected| {
         until_waits(cluster, "default", replica_set, expected).await;
@@ -111,10 +140,13 @@ async fn only_a_replica_set_that_needs_the_fields_waits_whenever_the_crd_is_inst
         waits(&plain, false).await;
         install_crd(cluster).await;
         edit(&framework).await;
+        waits(&first_replica_set(), true).await;
+        waits(&plain, false).await;
+        record_injection(cluster).await;
         waits(&plain, true).await;
     }
     apply(cluster, &other, &framework.to_string()).await;
-    until_waits(cluster, &other, &plain, false).await;
+    until_waits(cluster, &other, &first_replica_set(), false).await;
 
     let with_annotation = |name: &str, value: &str| {
         let mut replica_set = replica_set();

@@ -15,6 +15,7 @@ mod deletion;
 mod deploys;
 mod files;
 mod harness;
+mod held_deploys;
 mod injection;
 mod kept_settings;
 mod kubelet;

@@ -94,7 +94,13 @@ pub(super) fn waiting_deploy(reference: &WorkloadRef, observed: &ObservedState) 
         .live(reference)
         .filter(|live| live.awaits_injection())?;
     // The waiting release has no ReplicaSet, so a plain undo would go to the revision before the one that serves.
-    let serving = live.0["metadata"]["annotations"]["deployment.kubernetes.io/revision"].as_str();
+    // The Deployment cannot name that revision, because `kubectl replace` deletes its annotations.
+    let serving = observed
+        .revisions
+        .iter()
+        .filter(|revision| revision.owner == live.uid() && revision.rollout.is_none())
+        .map(|revision| revision.number)
+        .max();
     let undo = serving.map_or_default(|revision| {
         format!(". An undo needs --to-revision={revision}, or it skips the release that serves")
     });
@@ -318,11 +324,38 @@ pub(super) fn statuses(applied: &Applied, observed: &ObservedState) -> Vec<Workl
     applied
         .workloads
         .iter()
-        .map(|(reference, outcome)| WorkloadStatus {
-            ready_without_agent: ready_without_agent(reference, observed),
-            ..status(reference, outcome)
+        .map(|(reference, outcome)| {
+            let mut entry = status(reference, outcome);
+            entry.ready_without_agent = ready_without_agent(reference, observed);
+            if matches!(outcome, WorkloadOutcome::NotApplied(_)) {
+                entry.boot = boot_in_use(reference, observed);
+            }
+            entry
         })
         .collect()
+}
+
+/// Keeps `boot` true in the entries of an invalid resource. Their other fields stay as they are.
+pub(super) fn update_boots(entries: &mut [WorkloadStatus], observed: &ObservedState) {
+    for reference in observed.workloads.keys() {
+        for entry in &mut *entries {
+            if entry.kind == reference.kind.as_str() && entry.name == reference.name {
+                entry.boot = boot_in_use(reference, observed);
+            }
+        }
+    }
+}
+
+/// Returns the boot `ConfigMap` of a workload, or that of its pods if a deploy has removed the
+/// injected fields. The chart's admission policy holds a later revision only if there is one.
+fn boot_in_use(reference: &WorkloadRef, observed: &ObservedState) -> Option<String> {
+    let live = observed.live(reference)?;
+    live.boot().map(str::to_owned).or_else(|| {
+        observed
+            .pods_of(live)
+            .iter()
+            .find_map(|pod| pod.boot_config_map.clone())
+    })
 }
 
 fn ready_without_agent(reference: &WorkloadRef, observed: &ObservedState) -> Option<i32> {
@@ -395,6 +428,44 @@ mod tests {
             message_of(WorkloadKind::Deployment, paused)
                 .ends_with("resume deployment/web --namespace prod")
         );
+    }
+
+    #[test]
+    fn a_workload_has_a_boot_config_map_while_its_template_or_a_pod_has_one() {
+        let reference = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".to_owned(),
+        };
+        for (of_template, of_pod, expected) in [
+            (Some("new"), Some("old"), Some("new")),
+            (None, Some("old"), Some("old")),
+            (None, None, None),
+        ] {
+            let annotations = json!({ "cabloy.io/boot": of_template });
+            let template = json!({ "metadata": { "annotations": annotations } });
+            let live = json!({ "metadata": { "uid": "web" }, "spec": { "template": template } });
+            let pod = of_pod.map(|boot| cabloy_plan::AgentPod {
+                boot_config_map: Some(boot.to_owned()),
+                ..cabloy_plan::AgentPod::default()
+            });
+            let observed = ObservedState {
+                workloads: [(reference.clone(), Some(LiveWorkload(live)))].into(),
+                revisions: vec![cabloy_plan::ObservedRevision {
+                    owner: "web".into(),
+                    ..cabloy_plan::ObservedRevision::default()
+                }],
+                pods: Vec::from_iter(pod),
+                ..ObservedState::default()
+            };
+            let mut entries = [WorkloadStatus {
+                kind: "Deployment".to_owned(),
+                name: "web".to_owned(),
+                boot: Some("outdated".to_owned()),
+                ..WorkloadStatus::default()
+            }];
+            update_boots(&mut entries, &observed);
+            assert_eq!(entries[0].boot.as_deref(), expected);
+        }
     }
 
     #[test]
