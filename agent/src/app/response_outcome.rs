@@ -205,7 +205,7 @@ pub fn interpret_response(
         (409, _) if request != RequestKind::Plain || **body == *IN_PROGRESS => {
             ResponseAction::InProgress(poll_delay)
         }
-        (410, _) => ResponseAction::Finished(outcome(OutcomeKind::Disabled, "Gone")),
+        (410, _) => ResponseAction::Finished(outcome(OutcomeKind::Rejected, "Gone")),
         (412, _) => ResponseAction::StaleToken {
             highest: highest_token(body),
             outcome: outcome(OutcomeKind::Failed, "StaleToken"),
@@ -381,7 +381,7 @@ mod tests {
 
     #[test]
     fn every_status_has_its_meaning() {
-        use OutcomeKind::{Disabled, Done, Failed, Rejected};
+        use OutcomeKind::{Done, Failed, Rejected};
         for (status, kind, reason) in [
             (200, Done, ""),
             (202, Done, ""),
@@ -392,7 +392,7 @@ mod tests {
             (403, Rejected, "Forbidden"),
             (404, Rejected, "NotInThisVersion"),
             (409, Rejected, "Refused"),
-            (410, Disabled, "Gone"),
+            (410, Rejected, "Gone"),
             (412, Failed, "StaleToken"),
             (422, Rejected, "Refused"),
             (423, Rejected, "Refused"),
@@ -564,7 +564,7 @@ mod tests {
             "as it failed then"
         );
         assert_eq!(kind(read(503, &[replayed])), Some(OutcomeKind::Failed));
-        assert_eq!(kind(read(410, &[replayed])), Some(OutcomeKind::Disabled));
+        assert_eq!(kind(read(410, &[replayed])), Some(OutcomeKind::Rejected));
         assert_eq!(
             read(409, &[]),
             Some(ResponseAction::InProgress(POLL_INTERVAL))

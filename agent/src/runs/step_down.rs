@@ -42,12 +42,7 @@ impl FailureStreak {
                 self.last_streak = None;
             }
             // Every app would reject this run, or the run was cancelled.
-            Some(
-                OutcomeKind::Rejected
-                | OutcomeKind::Disabled
-                | OutcomeKind::Cancelled
-                | OutcomeKind::Unknown,
-            ) => {}
+            Some(OutcomeKind::Rejected | OutcomeKind::Cancelled | OutcomeKind::Unknown) => {}
             Some(OutcomeKind::Failed | OutcomeKind::NotStarted) | None => {
                 _ = self.runs.insert(id.to_owned());
             }

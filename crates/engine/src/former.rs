@@ -58,13 +58,13 @@ pub(crate) fn digest(settings: &Schedule) -> String {
     digest::hex(&[text.as_bytes()], 16)
 }
 
-/// Reads the kind of an outcome, also by its name in format 1.
+/// Reads the kind of an outcome, also by its name in format 1. Up to 0.7.0, status 410 had the kind `Disabled`.
 pub(crate) fn outcome_kind<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     let name = String::deserialize(deserializer)?;
     let name = match &*name {
-        "Refused" => "Rejected",
+        "Refused" | "Disabled" => "Rejected",
         "NotBegun" => "NotStarted",
         name => name,
     };

@@ -6,7 +6,7 @@
 //! * `state`: the persistent state of a schedule
 //! * `catch_up`: ticks that no agent ran in time
 //! * `edits_and_suspensions`: a new timetable, and the start or end of a suspension
-//! * `pause`: `pauseOnFailure`, and schedules that the app disables
+//! * `pause`: `pauseOnFailure`, and schedules that are stored as disabled
 //! * `overlap`: ticks that are due while another run is open
 //! * `manual`: runs that a person asked for
 //! * `cancellation`: runs that a person cancels
@@ -455,7 +455,6 @@ impl ActiveSchedule {
         summary: FinishedRun,
         open: &OpenRun,
     ) -> FinishedRun {
-        let last_outcome = open.run.outcome().map(|outcome| outcome.kind);
         let ran_on_delegate = open
             .run
             .attempt()
@@ -480,7 +479,7 @@ impl ActiveSchedule {
         self.update_failed_ticks(&result, if_cancelled);
         self.finish_manual_run(run_key, result.verdict);
         self.unsaved = true;
-        self.pause_or_disable(&result, last_outcome);
+        self.pause_after(&result);
         result
     }
 

@@ -797,7 +797,7 @@ problems! {
         ///
         /// Run `cabloy suspend NAME` again if a schedule must not run. Deploy without `kubectl replace --force`.
         SuspensionLost: Warning, Schedules, Operator, WorkAtRisk, None, [Urgent];
-        /// A schedule is disabled until it is edited. The app has answered its call with status 410.
+        /// A schedule is disabled until it is edited. The app has answered status 410 to an agent of 0.7.0 or older.
         ///
         /// Edit the schedule, or remove it.
         ScheduleDisabled: Warning, Schedules, Schedule, ScheduleNeedsAttention, RunLog;

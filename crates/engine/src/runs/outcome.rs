@@ -57,8 +57,6 @@ pub enum OutcomeKind {
     Failed,
     /// The attempt failed, and a retry would fail too.
     Rejected,
-    /// Like `Rejected`, and the app wants no further ticks of this schedule.
-    Disabled,
     /// A person or a later tick cancelled the run, and the agent closed the connection to the app.
     Cancelled,
     /// The attempt was claimed, but the app did not receive it: the term ended before a majority stored the claim, or
@@ -142,6 +140,13 @@ impl Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_stored_result_of_status_410_fails_its_run() {
+        let stored = r#"{"kind": "Disabled", "reason": "Gone", "at": "2027-01-01T00:00:00Z"}"#;
+        let outcome: Outcome = serde_json::from_str(stored).unwrap();
+        assert_eq!(outcome.kind, OutcomeKind::Rejected);
+    }
 
     #[test]
     fn a_result_of_an_unknown_kind_ends_its_run_without_a_verdict() {

@@ -1,6 +1,8 @@
-//! Stops a schedule after a failure with `pauseOnFailure`, or when the app disables it with status 410. Further ticks
-//! would only get the same answer. An edit of the job starts the schedule again, and a trigger or repair ends a pause
-//! too. Other edits do not, because they fix no failure.
+//! Stops a schedule after a failure with `pauseOnFailure`. Further ticks would only get the same answer. An edit of the
+//! job starts the schedule again, and a trigger or repair ends a pause too. Other edits do not, because they fix no
+//! failure.
+//!
+//! A stored state can also be *disabled*: leaders up to 0.7.0 did that after status 410. Only an edit ends it.
 
 use cabloy_model::enums::RunOn;
 use cabloy_model::files::agent_config::Schedule;
@@ -12,7 +14,6 @@ use jiff::Timestamp;
 use super::ActiveSchedule;
 use super::state::StopReasons;
 use crate::former;
-use crate::runs::OutcomeKind;
 
 /// Returns the settings of a schedule. Requests of people do not change them.
 ///
@@ -59,18 +60,13 @@ fn job_digest(schedule: &Schedule) -> String {
 }
 
 impl ActiveSchedule {
-    /// Stops the schedule if the result of a finished run calls for that.
-    pub(super) fn pause_or_disable(
-        &mut self,
-        result: &FinishedRun,
-        last_outcome: Option<OutcomeKind>,
-    ) {
-        let stops = self.stops().or(StopReasons {
-            paused: self.schedule.pause_on_failure && result.has_failed(),
-            disabled: last_outcome == Some(OutcomeKind::Disabled),
-        });
-        if stops.any() {
-            self.set_stops(stops);
+    /// Pauses the schedule if the result of a finished run calls for that.
+    pub(super) fn pause_after(&mut self, result: &FinishedRun) {
+        if self.schedule.pause_on_failure && result.has_failed() {
+            self.set_stops(StopReasons {
+                paused: true,
+                ..self.stops()
+            });
         }
     }
 

@@ -49,7 +49,7 @@ pub struct ScheduleState {
     /// Whether the schedule is suspended. Ticks during a suspension are not caught up.
     #[serde(default)]
     pub suspended: bool,
-    /// Hash of the settings with which the app refused further ticks.
+    /// Hash of the settings with which a leader up to 0.7.0 got status 410, and stopped the schedule.
     pub disabled: Option<String>,
     /// Hash of the settings with which a failure paused the schedule.
     pub paused: Option<String>,

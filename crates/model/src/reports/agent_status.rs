@@ -414,7 +414,7 @@ pub struct ScheduleStatus {
     /// Time up to which a person has dismissed all failed and missed ticks.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dismissed: Option<Timestamp>,
-    /// Whether the app wants no further ticks.
+    /// Whether a leader up to 0.7.0 has stopped the schedule after status 410.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
     /// Whether a native schedule has reached its `limit` or its `endDate`.

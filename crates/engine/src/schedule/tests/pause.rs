@@ -1,13 +1,16 @@
-//! A failure pauses a schedule, and status 410 disables it.
+//! A failure pauses a schedule, and one that is stored as disabled stays so.
 
 use super::*;
 use crate::schedule::pause::digest;
 
 #[test]
-fn a_410_disables_until_an_edit() {
-    let mut active = active(every(1_000), 500);
-    drive(&mut active, 1_000);
-    end(&mut active, 1_100, OutcomeKind::Disabled);
+fn a_schedule_that_is_stored_as_disabled_stays_so_until_an_edit() {
+    let mut former = active(every(1_000), 500);
+    former.set_stops(StopReasons {
+        paused: false,
+        disabled: true,
+    });
+    let mut active = take_over(every(1_000), &mut former, &[], 1_100);
     assert_eq!(drive(&mut active, 1_100), NOTHING);
     assert!(active.stops().disabled && active.wake().is_none());
     active.update(every(1_000), at(5_500)).unwrap();

@@ -20,12 +20,12 @@ fn suspended(schedule: Schedule) -> Schedule {
 }
 
 #[test]
-fn a_pause_or_a_410_drops_the_waiting_ticks_for_good() {
+fn a_pause_drops_the_waiting_ticks_for_good() {
     let schedule = Schedule {
         pause_on_failure: true,
         ..with(Overlap::BufferAll)
     };
-    for kind in [OutcomeKind::Failed, OutcomeKind::Disabled] {
+    for kind in [OutcomeKind::Failed, OutcomeKind::Rejected] {
         let mut active = with_waiting_ticks(&schedule);
         end(&mut active, 3_100, kind);
         assert_eq!(drive(&mut active, 3_100), NOTHING, "{kind:?}");
@@ -50,26 +50,21 @@ fn a_failure_that_stops_nothing_keeps_the_waiting_ticks() {
 
 #[test]
 fn an_open_run_continues_after_a_stop_and_its_success_does_not_end_the_stop() {
-    for (kind, stops) in [
-        (OutcomeKind::Failed, (true, false)),
-        (OutcomeKind::Disabled, (false, true)),
-    ] {
-        let schedule = Schedule {
-            pause_on_failure: stops.0,
-            ..with(Overlap::AllowAll)
-        };
-        let mut active = active(schedule, 500);
-        assert_eq!(drive(&mut active, 2_000), [1_000, 2_000]);
-        end(&mut active, 2_100, kind);
-        drive(&mut active, 2_100);
-        assert_eq!(active.status().running, Some(at(2_000)));
+    let schedule = Schedule {
+        pause_on_failure: true,
+        ..with(Overlap::AllowAll)
+    };
+    let mut active = active(schedule, 500);
+    assert_eq!(drive(&mut active, 2_000), [1_000, 2_000]);
+    end(&mut active, 2_100, OutcomeKind::Failed);
+    drive(&mut active, 2_100);
+    assert_eq!(active.status().running, Some(at(2_000)));
 
-        end(&mut active, 2_200, OutcomeKind::Done);
-        assert_eq!(drive(&mut active, 3_000), NOTHING);
-        let status = active.status();
-        assert_eq!((status.paused, status.disabled), stops);
-        assert_eq!(status.done, 1);
-    }
+    end(&mut active, 2_200, OutcomeKind::Done);
+    assert_eq!(drive(&mut active, 3_000), NOTHING);
+    let status = active.status();
+    assert!(status.paused);
+    assert_eq!(status.done, 1);
 }
 
 #[test]
