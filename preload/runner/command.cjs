@@ -48,6 +48,8 @@ class Command {
     this.group = undefined;
     /** @type {Promise<void> | undefined} */
     this.ending = undefined;
+    /** Age of the runner, in seconds. */
+    this.startedAt = process.uptime();
     this.key = env.CABLOY_IDEMPOTENCY_KEY;
     this.isStartup = String(env.CABLOY_NAME).startsWith('startup/');
     /** @type {Promise<Ending>} It resolves when no process of the group is left. */

@@ -10,8 +10,11 @@ const { processes, readProc, sleep } = require('./container.cjs');
 
 const MIB = 2 ** 20;
 
-/** Memory that each command is expected to need. */
+/** Memory that a new command is expected to need. */
 const RESERVED = 128 * MIB;
+
+/** Time in which a command loads its code. After that, it counts with its real size. */
+const STARTING_SECONDS = 15;
 
 /** Free memory below which a command is killed. */
 const MARGIN = 16 * MIB;
@@ -96,11 +99,21 @@ function sizesOf(commands) {
   });
 }
 
-/** @type {(usage: Usage, sizes: number[]) => {total: number, used: number}} A container always runs one command. */
-function slotsFor({ limit, used }, sizes) {
-  const promised = sum(sizes.map(size => Math.max(0, RESERVED - size)));
-  const further = Math.max(0, Math.floor((limit - used - promised) / RESERVED));
-  return { total: Math.max(1, sizes.length + further), used: sizes.length };
+/**
+ * A container always runs one command, also with less than `RESERVED` free. Small commands must not take that away, so
+ * one more starts beside them if it has more room than they use. It is then the largest when the memory runs out, and
+ * they are not killed for it.
+ * @param {Usage} usage
+ * @param {{size: number, seconds: number}[]} commands Memory and age of those that run.
+ * @returns {{total: number, used: number}}
+ */
+function slotsFor({ limit, used }, commands) {
+  const free = limit - used;
+  const starting = commands.filter(({ seconds }) => seconds < STARTING_SECONDS);
+  const promised = sum(starting.map(({ size }) => Math.max(0, RESERVED - size)));
+  const areSmall = starting.length === 0 && sum(commands.map(({ size }) => size)) < free - MARGIN;
+  const further = Math.max(areSmall ? 1 : 0, Math.floor((free - promised) / RESERVED));
+  return { total: Math.max(1, commands.length + further), used: commands.length };
 }
 
 class MemoryGuard {
@@ -131,7 +144,14 @@ class MemoryGuard {
   /** Returns for how many commands the container has room, and how many run. Returns nothing without a limit. */
   slots() {
     const usage = this.usage();
-    return usage && slotsFor(usage, sizesOf(this.running()));
+    if (!usage) return undefined;
+    const running = this.running();
+    const sizes = sizesOf(running);
+    const commands = running.map(({ startedAt }, index) => ({
+      size: sizes[index],
+      seconds: process.uptime() - startedAt,
+    }));
+    return slotsFor(usage, commands);
   }
 
   /** Polls the memory until no command runs. */

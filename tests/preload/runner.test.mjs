@@ -320,10 +320,28 @@ test('a failure quotes its last three lines that are no stack', () => {
   }
 });
 
-test('each command counts with 128 MiB until it has more, and one always runs', () => {
+test('a new command counts with 128 MiB until it has more, and one always runs', () => {
   for (const [limit, used, sizes, total] of [[128, 120, [], 1], [256, 66, [], 1], [1024, 66, [], 7], [1024, 76, [10], 7], [1024, 866, [800], 2]]) {
-    const slots = slotsFor({ limit: limit * MIB, used: used * MIB }, sizes.map(size => size * MIB));
+    const slots = slotsFor({ limit: limit * MIB, used: used * MIB }, sizes.map(size => ({ size: size * MIB, seconds: 1 })));
     assert.deepEqual(slots, { total, used: sizes.length });
+  }
+});
+
+test('a command that has stayed small leaves room for another, also beside an app of 150 MiB', () => {
+  for (const [limit, app, commands, total] of [
+    [256, 150, [[1, 14]], 1],
+    [256, 150, [[1, 15]], 2],
+    [256, 150, [[40, 900]], 2],
+    [256, 150, [[50, 900]], 1],
+    [256, 150, [[1, 900], [1, 1]], 2],
+    [256, 150, [[1, 900], [1, 900]], 3],
+    [256, 245, [[1, 900]], 1],
+    [1024, 150, [[700, 900]], 2],
+    [1024, 150, [[1, 900], [1, 900]], 8],
+  ]) {
+    const used = commands.reduce((all, [size]) => all + size, app);
+    const slots = slotsFor({ limit: limit * MIB, used: used * MIB }, commands.map(([size, seconds]) => ({ size: size * MIB, seconds })));
+    assert.deepEqual(slots, { total, used: commands.length }, JSON.stringify([limit, app, commands]));
   }
 });
 

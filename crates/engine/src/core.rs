@@ -272,11 +272,12 @@ impl Core {
     /// Returns the status of each schedule in the order of their names.
     pub fn schedules(&self) -> impl Iterator<Item = ScheduleStatus> {
         let sorted: BTreeMap<_, _> = self.schedules.iter().collect();
-        sorted.into_iter().map(|(name, active)| {
+        let commands = self.running_commands();
+        sorted.into_iter().map(move |(name, active)| {
             if self.concurrency.has_running_shards(name) {
                 active.status_beside_running_shards()
             } else if self.waits_for_memory(name) {
-                active.status_without_memory()
+                active.status_without_memory(&self.awaited_commands(name, &commands))
             } else {
                 active.status()
             }

@@ -1,6 +1,7 @@
 //! Lets commands wait for a slot in the memory of a container, as calls wait for capacity. A waiting tick has no claim,
 //! so it uses up neither its timeout nor an attempt, and the next leader runs it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -39,6 +40,33 @@ impl Core {
             self.concurrency.commands.remove(&name);
             self.step_schedule(&name, now);
         }
+    }
+
+    /// Returns the schedules whose commands run, each with its pod, in the order of their names.
+    pub(super) fn running_commands(&self) -> BTreeSet<(&str, &str)> {
+        self.schedules
+            .iter()
+            .filter(|(_, active)| active.schedule().target.is_command())
+            .flat_map(|(name, active)| active.runs().map(move |(_, run)| (&**name, run)))
+            .filter(|(_, run)| run.live_attempt().is_some())
+            .filter_map(|(name, run)| Some((name, run.origin()?.1)))
+            .collect()
+    }
+
+    /// Returns those of the `running` commands whose end would make room for the command `name`.
+    pub(super) fn awaited_commands<'a>(
+        &self,
+        name: &str,
+        running: &BTreeSet<(&'a str, &'a str)>,
+    ) -> Vec<&'a str> {
+        let needs_leader = self.concurrency.commands.is_waiting(name);
+        let mut names: Vec<_> = running
+            .iter()
+            .filter(|(_, pod)| !needs_leader || *pod == self.config.member.pod)
+            .map(|(name, _)| *name)
+            .collect();
+        names.dedup();
+        names
     }
 
     /// Returns whether a command is due, and a container that could run it has no room.

@@ -14,18 +14,28 @@ use crate::runs::NextStep;
 const THROTTLED_CAUSE: &str =
     "it waits for other calls; a higher agent.maxConcurrentCalls lets more run at the same time";
 
-/// Explains the delay of a command that has no slot.
-const NO_MEMORY_CAUSE: &str = "it waits for another command, because the container's memory limit \
-    has no room for it; 128 MiB more let one more run at the same time";
+/// Maximum number of commands that the cause of a delay names.
+const MAX_NAMED_COMMANDS: usize = 3;
 
 impl ActiveSchedule {
-    /// Returns the status of a command that waits for a slot. That also concerns manual runs and retries.
-    pub(crate) fn status_without_memory(&self) -> ScheduleStatus {
+    /// Returns the status of a command that waits for the slot of one of the `running` commands. That also concerns
+    /// manual runs and retries.
+    pub(crate) fn status_without_memory(&self, running: &[&str]) -> ScheduleStatus {
+        let names = match running.split_at_checked(MAX_NAMED_COMMANDS) {
+            // A startup task has the slot, or a run of a schedule that was removed.
+            _ if running.is_empty() => String::new(),
+            Some((named, [_, ..])) => format!(" ({}, …)", named.join(", ")),
+            _ => format!(" ({})", running.join(", ")),
+        };
+        let cause = Message::from(format!(
+            "it waits for another command{names}, because the container's memory limit has no \
+             room for it; 128 MiB more let one more run at the same time"
+        ));
         let mut status = self.status();
         if let Some(delayed) = &mut status.delayed {
-            delayed.cause = NO_MEMORY_CAUSE.into();
+            delayed.cause.clone_from(&cause);
         }
-        status.retry = Some(NO_MEMORY_CAUSE.into());
+        status.retry = Some(cause);
         status
     }
 

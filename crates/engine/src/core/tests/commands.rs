@@ -129,3 +129,17 @@ fn another_pod_gets_as_many_commands_as_it_has_slots_and_no_route_without_a_port
             .contains("no pod of worker listens")
     );
 }
+
+#[test]
+fn a_waiting_command_names_the_one_in_its_way_and_starts_when_that_has_stayed_small() {
+    let mut term = commands(RunOn::Leader, &[]);
+    term.step(Event::Capabilities(with_slots(1, 0)));
+    term.pass(HOUR);
+    let cause = |term: &Term| term.core.schedules().nth(2).unwrap().retry.unwrap();
+    assert!(cause(&term).contains("another command (a),"));
+
+    term.step(Event::Capabilities(with_slots(2, 1)));
+    term.pass(HOUR + 15_000);
+    assert_eq!(term.called(), ["a", "d", "b"]);
+    assert!(cause(&term).contains("another command (a, b),"));
+}
