@@ -11,6 +11,7 @@
 //! * `shard_count_edits`: an edit of the number of shards
 //! * `schedules` and `startup_claims`: run schedules and startup tasks
 //! * `concurrency_limit` and `commands`: the limit of concurrent calls, and the room for commands
+//! * `late_ticks`: the order of the ticks that run after an outage
 //! * `any_pod_assignment` and `delegate_selection`: attempts on other pods, and the choice of a pod
 //! * `missing_routes`: schedules whose route only some workloads have
 //! * `retry_during_rollout`: retries that wait for a pod of the newest revision
@@ -28,6 +29,7 @@ mod concurrency_limit;
 mod delegate_selection;
 mod events;
 mod garbage_collection;
+mod late_ticks;
 mod ledger_polling;
 mod missing_routes;
 mod removed_schedules;
@@ -56,6 +58,7 @@ use self::claims::Claims;
 use self::concurrency_limit::{ConcurrencyLimit, Lane};
 use self::delegate_selection::DelegatePool;
 pub use self::events::{Action, EngineUpdate, Event, Success};
+use self::late_ticks::LateTicks;
 use self::ledger_polling::Reading;
 use self::missing_routes::MissingRoutes;
 use self::removed_schedules::RemovedRuns;
@@ -127,6 +130,7 @@ pub struct Core {
     stepped_down: Option<Timestamp>,
     timers: Timers,
     concurrency: ConcurrencyLimit,
+    late_ticks: LateTicks,
     /// Whether a running schedule has `runOn: AnyPod`.
     has_any_pod_schedules: bool,
     delegate_pool: DelegatePool,
@@ -170,6 +174,7 @@ impl Core {
             stepped_down: None,
             timers: Timers::default(),
             concurrency: ConcurrencyLimit::default(),
+            late_ticks: LateTicks::default(),
             has_any_pod_schedules: false,
             delegate_pool: DelegatePool::default(),
             waiting_for_pods: Lane::default(),
@@ -278,6 +283,8 @@ impl Core {
                 active.status_beside_running_shards()
             } else if self.waits_for_memory(name) {
                 active.status_without_memory(&self.awaited_commands(name, &commands))
+            } else if let Some(older) = self.late_ticks.older_than(name) {
+                active.status_behind(older)
             } else {
                 active.status()
             }
@@ -366,6 +373,9 @@ impl Core {
         }
         // A deadline may have freed the capacity of a delegate.
         self.step_delegates(context.now);
+        while self.admit_late_ticks(context.now) {
+            self.step_delegates(context.now);
+        }
         self.timers.set(
             WakeKey::ConcurrencyLimit,
             self.concurrency.wake(context.now),

@@ -81,6 +81,8 @@ cabloy_redlock::rules! {
         CatchUpWindow,
         /// The latest tick runs after its window only if most masters have kept their data since before it.
         LatestNeedsIntactMasters,
+        /// Ticks that run after their window start one after another, the oldest first.
+        LateTicksInOrder,
         /// An edit of a schedule takes effect as soon as the files arrive, also during a term.
         EditAtOnce,
         /// When a schedule is edited, its current runs and claims continue.

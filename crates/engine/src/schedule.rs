@@ -5,6 +5,7 @@
 //! * `timetable`: calculates ticks
 //! * `state`: the persistent state of a schedule
 //! * `catch_up`: ticks that no agent ran in time
+//! * `late_tick`: the tick that runs after its window, and waits for older ones
 //! * `edits_and_suspensions`: a new timetable, and the start or end of a suspension
 //! * `pause`: `pauseOnFailure`, and schedules that are stored as disabled
 //! * `overlap`: ticks that are due while another run is open
@@ -18,6 +19,7 @@
 mod cancellation;
 mod catch_up;
 mod edits_and_suspensions;
+mod late_tick;
 mod manual;
 mod overlap;
 mod pause;
@@ -97,8 +99,10 @@ pub struct ActiveSchedule {
     open: LiteMap<RunKey, Box<OpenRun>>,
     /// Next tick. There is none while the schedule is suspended, paused or disabled.
     next: Option<Timestamp>,
-    /// End of the jitter of a tick that a suspension has held.
+    /// End of the wait of the first waiting tick: for its jitter after a suspension, or for older late ticks.
     held_until: Option<Timestamp>,
+    /// Late tick that no longer waits for those of other schedules.
+    admitted_tick: Option<Timestamp>,
     /// Start of this leader's work. Ticks that were due earlier are never skipped because of an open run.
     leading_since: Timestamp,
     /// Time since which the ledger has each run of this resource. `None` if the masters may hide a loss.
@@ -284,6 +288,7 @@ impl ActiveSchedule {
             policy: policy(&schedule),
             next: None,
             held_until: None,
+            admitted_tick: None,
             leading_since: now,
             complete_since: None,
             unreported_misses: 0,

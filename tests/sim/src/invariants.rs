@@ -58,6 +58,8 @@ pub enum Invariant {
     NotAhead,
     /// No tick older than its window starts (I5).
     InWindow,
+    /// A tick that runs after its window does not start while an older such tick runs.
+    LateInOrder,
     /// No tick within its window is lost (I5).
     NoneLost,
     /// Ticks that must not overlap do not overlap before their deadlines.

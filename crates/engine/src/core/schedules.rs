@@ -17,6 +17,7 @@ use crate::schedule::{self, RunKey};
 impl Core {
     pub(super) fn step_schedule(&mut self, name: &Arc<str>, now: Timestamp) {
         let Some(active) = self.schedules.get_mut(name) else {
+            self.late_ticks.set(name, None);
             self.step_removed(name, now);
             self.count_own_calls(name);
             return self.count_open_attempts(name, now);
@@ -194,6 +195,7 @@ impl Core {
         let Some(active) = self.schedules.get(name) else {
             return;
         };
+        self.late_ticks.set(name, active.late_tick(now));
         let wake = active.wake_after(now);
         let urgency = active
             .runs()

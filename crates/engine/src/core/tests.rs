@@ -4,6 +4,7 @@ mod commands;
 mod delegates;
 mod edits;
 mod fixtures;
+mod late_ticks;
 mod long_jobs;
 mod missing_routes;
 mod other_leaders;

@@ -54,7 +54,7 @@ impl ActiveSchedule {
 
     /// Returns whether a tick may run after its window: it is the latest, it provably has not run, and no person has
     /// acted since.
-    fn runs_as_latest(&self, tick: Timestamp, now: Timestamp) -> bool {
+    pub(super) fn runs_as_latest(&self, tick: Timestamp, now: Timestamp) -> bool {
         let is_proven = self.complete_since.is_some_and(|since| since < tick)
             || !self.rules.enforce(Rule::LatestNeedsIntactMasters);
         let has_successor = || {
@@ -202,6 +202,10 @@ impl ActiveSchedule {
             // A suspension has queued this tick before the end of its jitter.
             if tick <= now && !self.is_due(tick, now) {
                 self.held_until = Some(self.timetable.due(tick));
+                break;
+            }
+            if let Some(until) = self.late_tick_held_until(now) {
+                self.held_until = Some(until);
                 break;
             }
             self.state.waiting.pop_front();

@@ -39,6 +39,17 @@ impl ActiveSchedule {
         status
     }
 
+    /// Returns the status of a schedule whose late tick waits for that of the schedule `older`.
+    pub(crate) fn status_behind(&self, older: &str) -> ScheduleStatus {
+        let mut status = self.status();
+        if self.held_until.is_some() {
+            status.retry = Some(message![
+                "its late tick waits up to five minutes for the older one of {older}"
+            ]);
+        }
+        status
+    }
+
     /// Returns the status of a shard while other shards of its schedule run. Waiting for those is no delay.
     pub(crate) fn status_beside_running_shards(&self) -> ScheduleStatus {
         let mut status = self.status();

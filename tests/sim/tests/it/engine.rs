@@ -82,6 +82,7 @@ const RUNNERS: &[Control<Rule>] = &[
 const NIGHTS: &[Control<Rule>] = &[
     (Rule::StaysAccepted, 200, ALL, &[Invariant::StaysAccepted]),
     (Rule::LatestNeedsIntactMasters, 200, ALL, &[InWindow]),
+    (Rule::LateTicksInOrder, 200, ALL, &[Invariant::LateInOrder]),
     (Rule::ListFailedTicks, 200, ALL, &[Invariant::Accounted]),
     (
         Rule::RepairOnlyFailed,

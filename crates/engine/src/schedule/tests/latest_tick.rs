@@ -22,6 +22,7 @@ fn after_outage(schedule: Schedule, complete_since: Option<i64>, now: i64) -> Ac
     );
     let mut after = take_over(schedule, &mut before, &[], now);
     after.set_complete_since(complete_since.map(at));
+    after.admit_late_tick(at(now - now % HOUR));
     after
 }
 

@@ -1,5 +1,5 @@
 //! A rare tick that no leader has seen in time. It must run after an outage, but never again after the masters have
-//! returned to a backup from before it.
+//! returned to a backup from before it. A younger tick of the same outage must wait for it.
 
 use cabloy_engine::schedule::RunKey;
 use cabloy_model::enums::{CatchUpPolicy, Overlap};
@@ -18,6 +18,9 @@ const PERIOD_SECONDS: u64 = 100;
 
 /// Time after a tick at which the outage ends or the backup is restored. It exceeds the window by more than two leases.
 const LATE_SECONDS: u64 = 40;
+
+/// Time from the tick to that of another schedule. No lease lasts until then, and its window ends within the outage.
+const YOUNGER_BY: SignedDuration = SignedDuration::from_secs(15);
 
 impl Simulation {
     pub(super) fn late_ticks_pass(&mut self) -> Result<(), Violation> {
@@ -64,7 +67,31 @@ impl Simulation {
         Ok(Timestamp::UNIX_EPOCH + SignedDuration::from_secs(tick.cast_signed()))
     }
 
+    /// Returns a copy of the rare schedule whose first tick is `tick`. The next one is too far away to matter.
+    fn schedule_for(&self, name: &str, tick: Timestamp) -> Schedule {
+        Schedule {
+            name: format!("{name}-{}", tick.as_second()),
+            every_ms: Some(tick.as_millisecond().unsigned_abs()),
+            ..self.file.schedules[0].clone()
+        }
+    }
+
+    fn add_schedule(&mut self, schedule: Schedule) {
+        let mut file = AgentFile::clone(&self.file);
+        file.schedules.push(schedule);
+        self.publish(file);
+    }
+
     fn pass_outage(&mut self, tick: Timestamp) -> Result<(), Violation> {
+        let younger = self.schedule_for("younger", tick + YOUNGER_BY);
+        self.run_oracle.older_late_runs.insert(
+            RunKey::Tick(tick + YOUNGER_BY).record_id(&younger.name),
+            RunKey::Tick(tick).record_id(NAME),
+        );
+        self.add_schedule(younger);
+        // The leader saves its state, and the outage still begins before the tick.
+        self.until(200 * MS, |_| false)?;
+
         self.log_event(|| "Redis stalls beyond the window of a tick".into());
         for node in &mut self.nodes {
             node.stalled = self.now + (LATE_SECONDS + 5) * 1_000 * MS;

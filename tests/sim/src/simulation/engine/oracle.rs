@@ -36,6 +36,8 @@ struct SetBack {
 pub(crate) struct RunOracle {
     /// Runs of schedules with `runs_latest` that have begun, also before a loss of data.
     begun_ticks: BTreeSet<String>,
+    /// Runs whose ticks fall into an outage, each with the run of an older tick in the same outage.
+    pub(super) older_late_runs: BTreeMap<String, String>,
     runs: BTreeMap<String, Run>,
     /// Latest time that the median of the nodes' clocks has shown.
     high: i128,
@@ -598,6 +600,7 @@ impl Simulation {
             return Ok(());
         };
         self.begins_in_time(&schedule, tick, start)?;
+        self.begins_in_order(start)?;
         self.is_in_force(name, tick, start)?;
         if matches!(schedule.overlap, Overlap::AllowAll | Overlap::CancelOther)
             || self.plan.clocks == Clocks::Jump
@@ -626,6 +629,20 @@ impl Simulation {
                     ),
                 );
             }
+        }
+        Ok(())
+    }
+
+    /// Checks that a tick from an outage does not start beside an older one.
+    fn begins_in_order(&self, start: &CallRequest) -> Result<(), Violation> {
+        if let Some(older) = self.run_oracle.older_late_runs.get(&start.id)
+            && let Some(run) = self.run_oracle.runs.get(older)
+            && run.attempts.iter().any(|attempt| attempt.runs)
+        {
+            return broken(
+                Invariant::LateInOrder,
+                format!("{} starts while {older} runs", start.id),
+            );
         }
         Ok(())
     }
