@@ -124,6 +124,8 @@ pub struct Core {
     done: BTreeSet<String>,
     /// Whether schedules run. This starts when the gate opens.
     running: bool,
+    /// Time at which schedules began to run. Until then, the start of the term.
+    running_since: Timestamp,
     claims_stopped: bool,
     started: Timestamp,
     /// Time at which the core asked to step down for a newer pod.
@@ -169,6 +171,7 @@ impl Core {
             startup_runs: StartupRuns::new(),
             done,
             running: false,
+            running_since: context.now,
             claims_stopped: false,
             started: context.now,
             stepped_down: None,

@@ -95,6 +95,8 @@ cabloy_redlock::rules! {
         StaysAccepted,
         /// The state lists each tick that failed or was missed.
         ListFailedTicks,
+        /// It also lists the ticks since an edit that no leader has seen.
+        ListTicksSinceEdit,
         /// A repair runs only those ticks.
         RepairOnlyFailed,
         /// An attempt without a heartbeat needs attention.

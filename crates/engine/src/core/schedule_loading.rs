@@ -24,6 +24,7 @@ impl Core {
     /// Starts to run schedules. Also follows the open runs of those that were removed before this term.
     pub(super) fn start_schedules(&mut self, context: StepContext<'_>) {
         self.running = true;
+        self.running_since = context.now;
         self.inherit_calls(context);
         let StoredSchedules { states, runs } = self.load_schedules(context);
         for (name, records) in runs {
@@ -161,6 +162,11 @@ impl Core {
         past: SchedulePast,
         now: Timestamp,
     ) {
+        // An edit during this leader's work is only on its way for a moment. Its ticks begin when it arrives.
+        let unseen_since = settings
+            .edited_at
+            .filter(|edited_at| *edited_at <= self.running_since)
+            .and_then(|edited_at| past.unhandled_since(edited_at));
         let (state, unreadable) = match past.state.transpose() {
             Ok(state) => (state, None),
             Err(error) => (None, Some(error)),
@@ -171,6 +177,9 @@ impl Core {
 
         if let Some(stops) = past.replaced_shards {
             active.take_over_from_shards(stops, now);
+        }
+        if let Some(since) = unseen_since {
+            active.miss_skipped_ticks(since, now);
         }
         if let Some(error) = unreadable {
             active.state_was_unreadable(&error, now);
@@ -211,6 +220,20 @@ struct SchedulePast {
     runs: BTreeMap<RunKey, Record>,
     /// Why the shards that it replaces had stopped, if it replaces any.
     replaced_shards: Option<StopReasons>,
+}
+
+impl SchedulePast {
+    /// Returns the time from which no leader has handled a tick since an edit. `None` if the state does not tell.
+    fn unhandled_since(&self, edited_at: Timestamp) -> Option<Timestamp> {
+        let low_water = match &self.state {
+            Some(Ok(state)) => state.low_water,
+            Some(Err(_)) => return None,
+            None => edited_at,
+        };
+        // A record can be newer than the saved state.
+        let claimed = self.runs.keys().filter_map(RunKey::tick);
+        claimed.chain([low_water, edited_at]).max()
+    }
 }
 
 /// What the ledger has about schedules, by their names.

@@ -151,6 +151,27 @@ impl ActiveSchedule {
         self.record_misses(missed);
     }
 
+    /// Counts the ticks after `since` as missed that a new or edited schedule has skipped at its start.
+    pub(crate) fn miss_skipped_ticks(&mut self, since: Timestamp, now: Timestamp) {
+        if self.state.suspended
+            || self.stops().any()
+            || !self.rules.enforce(Rule::ListTicksSinceEdit)
+        {
+            return;
+        }
+        let skipped_until = self.state.low_water;
+        let mut missed = Misses::default();
+        let mut last = since;
+        while missed.count < MAX_COUNTED_MISSES
+            && let Some(tick) = self.timetable.next_after(last)
+            && tick <= skipped_until
+        {
+            last = tick;
+            self.miss_due_tick(tick, &mut missed, 0, now);
+        }
+        self.record_misses(missed);
+    }
+
     fn record_misses(&mut self, missed: Misses) {
         if let (Some(first), Some(last)) = (missed.first, missed.latest.back()) {
             self.state.miss(missed.count, *last);

@@ -24,6 +24,7 @@ fn settings(schedule: &Schedule) -> Schedule {
         default_timeout_ms: None,
         runs_latest: false,
         requested_at: None,
+        edited_at: None,
         triggers: Vec::new(),
         backfills: Vec::new(),
         repairs: Vec::new(),

@@ -592,6 +592,8 @@ pub struct Schedule {
     pub runs_latest: bool,
     /// Last time at which a person has suspended, resumed or run the schedule. No leader may have seen that.
     pub requested_at: Option<Timestamp>,
+    /// Time at which the schedule was added, resumed or edited without a leader. Absent once a leader has it.
+    pub edited_at: Option<Timestamp>,
     /// Whether only a request suspends the schedule, and not the spec.
     #[serde(default, skip_serializing_if = "is_default")]
     pub suspended_by_request: bool,

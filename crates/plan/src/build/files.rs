@@ -3,6 +3,7 @@
 pub(super) mod agent_file;
 pub(super) mod app_port;
 pub(super) mod boot_config_map;
+mod edit_times;
 pub(super) mod fixed_prefixes;
 mod incidents;
 mod master_sets;

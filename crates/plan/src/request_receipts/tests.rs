@@ -373,3 +373,39 @@ fn the_file_says_when_a_person_has_last_acted_on_a_schedule() {
         assert_eq!(world.file().schedules[0].requested_at, expected);
     }
 }
+
+#[test]
+fn the_file_has_the_time_of_an_edit_without_a_leader_until_a_leader_has_the_schedule() {
+    let mut world = World::with_request(TRIGGER, "pay/a");
+    world.annotations.clear();
+    let edit = |world: &mut World, field: &str, value: &str| {
+        world.observed.at += jiff::SignedDuration::from_mins(1);
+        world.spec["schedules"][0][field] = json!(value);
+        world.reconcile();
+        world.file().schedules[0].edited_at
+    };
+    assert_eq!(
+        edit(&mut world, "cron", "0 3 * * *"),
+        None,
+        "a new resource"
+    );
+    assert_eq!(edit(&mut world, "timeout", "1m"), None);
+    for (field, value) in [
+        ("cron", "0 4 * * *"),
+        ("timeZone", "Asia/Shanghai"),
+        ("name", "bill"),
+    ] {
+        let edited_at = edit(&mut world, field, value);
+        assert_eq!(edited_at, Some(world.observed.at), "{field}");
+        assert_eq!(edit(&mut world, field, value), edited_at, "{field}");
+    }
+
+    world.observed.leader = Some(Arc::new(AgentStatus {
+        ready: true,
+        schedules: vec![report("bill", false)],
+        ..AgentStatus::default()
+    }));
+    assert_eq!(edit(&mut world, "timeout", "1m"), None);
+    assert_eq!(edit(&mut world, "cron", "0 5 * * *"), None);
+    assert_eq!(edit(&mut world, "name", "pay"), None);
+}

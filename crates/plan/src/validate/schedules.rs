@@ -127,8 +127,9 @@ fn schedule(
         runs_latest: catch_up.as_ref().is_none_or(|written| {
             written.window.is_none() && written.policy != Some(CatchUpPolicy::None)
         }),
-        // `build` adds it.
+        // `build` adds these.
         requested_at: None,
+        edited_at: None,
         pause_on_failure: pause_on_failure.unwrap_or_default(),
         // `annotations` adds these.
         triggers: Vec::new(),

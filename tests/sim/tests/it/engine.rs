@@ -83,6 +83,7 @@ const NIGHTS: &[Control<Rule>] = &[
     (Rule::StaysAccepted, 200, ALL, &[Invariant::StaysAccepted]),
     (Rule::LatestNeedsIntactMasters, 200, ALL, &[InWindow]),
     (Rule::LateTicksInOrder, 200, ALL, &[Invariant::LateInOrder]),
+    (Rule::ListTicksSinceEdit, 200, ALL, &[Invariant::Accounted]),
     (Rule::ListFailedTicks, 200, ALL, &[Invariant::Accounted]),
     (
         Rule::RepairOnlyFailed,

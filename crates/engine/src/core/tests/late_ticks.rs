@@ -1,4 +1,4 @@
-//! The order of the ticks that run after an outage.
+//! Ticks that were due in an outage: their order, and those of a schedule that was edited meanwhile.
 
 use std::assert_matches;
 
@@ -116,4 +116,48 @@ fn a_late_tick_that_is_suspended_removed_or_run_by_hand_neither_starts_nor_holds
         called.sort_unstable();
         assert_eq!(called, ["greet", "open"]);
     }
+}
+
+/// Returns the term at 04:30, after an edit at 01:30 that no leader has seen.
+fn after_edit_without_leader(before: &Term, edit: fn(&mut Schedule)) -> Term {
+    let mut file = AgentFile::clone(&before.core.file);
+    edit(&mut file.schedules[0]);
+    file.schedules[0].edited_at = Some(at(HOUR + 30 * MINUTE));
+    let mut term = Term::start(
+        Arc::new(file),
+        before.records.clone(),
+        4 * HOUR + 30 * MINUTE,
+    );
+    term.step(Event::GateOpen);
+    term.pass(term.now + 100);
+    term
+}
+
+#[test]
+fn the_ticks_since_an_edit_without_a_leader_are_listed_as_missed_once() {
+    let check = |is_suspended: bool, edit: fn(&mut Schedule), missed: u64| {
+        let before = hourly(|file| file.schedules[0].suspend = is_suspended);
+        let term = after_edit_without_leader(&before, edit);
+        assert_matches!(term.calls[..], []);
+        assert_eq!(term.status().missed, missed);
+        assert_eq!(term.status().failed_ticks.is_empty(), missed == 0);
+        assert_eq!(term.successor(term.now + 1_000).status().missed, missed);
+    };
+    check(false, |schedule| schedule.every_ms = Some(7_200_000), 2);
+    check(false, |schedule| schedule.name = "added".to_owned(), 3);
+    check(true, |schedule| schedule.suspend = false, 3);
+    check(true, |schedule| schedule.every_ms = Some(7_200_000), 0);
+}
+
+#[test]
+fn a_schedule_that_is_added_while_an_agent_leads_misses_no_tick() {
+    let mut term = hourly(|file| file.schedules[0].every_ms = Some(86_400_000));
+    term.pass(HOUR + MINUTE);
+    term.edit(|file| {
+        let schedule = &mut file.schedules[0];
+        schedule.name = "added".to_owned();
+        schedule.every_ms = Some(3_600_000);
+        schedule.edited_at = Some(at(HOUR - 1));
+    });
+    assert_eq!(term.status().missed, 0);
 }

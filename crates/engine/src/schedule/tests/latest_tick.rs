@@ -94,6 +94,7 @@ fn the_new_defaults_resume_no_paused_schedule() {
         runs_latest: true,
         default_timeout_ms: Some(3_540_000),
         requested_at: Some(at(1)),
+        edited_at: Some(at(1)),
         ..former
     };
     let active = take_over(upgraded, &mut active, &[], HOUR + 2);

@@ -18,7 +18,7 @@ use cabloy_model::{
 
 use super::{
     app_port::{common_port, follows_manifests, is_port_of_other_container, port},
-    incidents,
+    edit_times, incidents,
     master_sets::{epoch_clock, with_master_sets, without_abandoned},
     request_times,
     secret_names::SecretNames,
@@ -147,6 +147,7 @@ pub(crate) fn agent_file(
         observed,
     );
     request_times::record(&mut file, observed);
+    edit_times::record(&mut file, observed);
     // This must follow `settle_requests`, because a requested rerun changes the revision of its task.
     images::record(&mut file, validated, observed);
     task_inputs.record(&mut file, validated, observed);

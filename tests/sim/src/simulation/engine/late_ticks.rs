@@ -1,5 +1,6 @@
 //! A rare tick that no leader has seen in time. It must run after an outage, but never again after the masters have
-//! returned to a backup from before it. A younger tick of the same outage must wait for it.
+//! returned to a backup from before it. A younger tick of the same outage must wait for it, and that of
+//! a schedule which is added during the outage must be listed as missed.
 
 use cabloy_engine::schedule::RunKey;
 use cabloy_model::enums::{CatchUpPolicy, Overlap};
@@ -96,7 +97,23 @@ impl Simulation {
         for node in &mut self.nodes {
             node.stalled = self.now + (LATE_SECONDS + 5) * 1_000 * MS;
         }
-        self.live(LATE_SECONDS + 45)?;
+        self.live(LATE_SECONDS - 15)?;
+        let edited_at = time(self.now_by_median());
+        let first_tick =
+            Timestamp::UNIX_EPOCH + SignedDuration::from_secs(edited_at.as_second() + 2);
+        let added = Schedule {
+            edited_at: Some(edited_at),
+            ..self.schedule_for("added", first_tick)
+        };
+        let added_name = added.name.clone();
+        self.add_schedule(added);
+        self.live(60)?;
+
+        let mut reports = self.reports().into_iter().flatten();
+        if reports.any(|report| report.name == added_name && report.missed == 0) {
+            let id = RunKey::Tick(first_tick).record_id(&added_name);
+            return broken(Invariant::Accounted, format!("{id} is not listed"));
+        }
 
         // The app may be unreachable, but the leader must have tried.
         let is_missed = self.reports().into_iter().flatten().any(|report| {

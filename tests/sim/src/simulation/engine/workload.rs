@@ -235,6 +235,7 @@ pub(crate) fn schedule(number: u64, ttl_ms: u64, rng: &mut Rng) -> Schedule {
         default_timeout_ms: None,
         runs_latest: false,
         requested_at: None,
+        edited_at: None,
         pause_on_failure: false,
         triggers: Vec::new(),
         backfills: Vec::new(),
