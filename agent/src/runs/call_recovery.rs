@@ -82,13 +82,17 @@ pub(crate) async fn recover_calls(runs: Arc<Runs>) {
     }
 }
 
-/// Queries a call until the app reports its result, and records the result. So other agents need not wait for the
-/// deadline.
+/// Queries a call until the app reports its result, unless the engine has decided one, and records the result. So other
+/// agents need not wait for the deadline.
 async fn recover_call(
     runs: Arc<Runs>,
     elector: Elector,
     loaded: Arc<LoadedConfig>,
-    RecoveredCall { start, token }: RecoveredCall,
+    RecoveredCall {
+        start,
+        token,
+        outcome: known,
+    }: RecoveredCall,
 ) {
     let id = start.id.clone();
     let attempt = start.attempt.clone();
@@ -96,7 +100,8 @@ async fn recover_call(
     tracing::info!(
         id,
         attempt = attempt.number,
-        "a former agent started this run; asking the app for its result"
+        asks_app = known.is_none(),
+        "a former agent started this run"
     );
 
     let cancel = runs.register_call(&start, token);
@@ -104,12 +109,16 @@ async fn recover_call(
     let started = elector.time();
     let transports = runs.transports(&loaded);
     let left = elapsed(started, attempt.deadline);
-    let called = tokio::select! {
-        biased;
-        () = cancel.cancelled() => {
-            Some(CallResult::from_outcome(Outcome::cancelled(elector.time())))
+    let called = if let Some(outcome) = known {
+        Some(CallResult::from_outcome(outcome))
+    } else {
+        tokio::select! {
+            biased;
+            () = cancel.cancelled() => {
+                Some(CallResult::from_outcome(Outcome::cancelled(elector.time())))
+            }
+            called = dispatch::dispatch(&transports, &call, left) => called,
         }
-        called = dispatch::dispatch(&transports, &call, left) => called,
     };
 
     if let Some(CallResult { outcome, .. }) = called {
@@ -130,7 +139,7 @@ async fn recover_call(
             runs.ledger_copy.lock().recorded(&id, &write.result);
             calls::finish_startup(&runs, &loaded, &call, startup_run, Some(&outcome));
         }
-        tracing::info!(id, outcome = ?outcome.kind, recorded, "the app has reported the result");
+        tracing::info!(id, outcome = ?outcome.kind, recorded, "the run has its result");
     } else {
         tracing::warn!(
             id,

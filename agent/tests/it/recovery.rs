@@ -2,8 +2,9 @@
 //! results of earlier calls, and does not wait for their deadlines.
 
 use crate::harness::{Agent, Answer, Call, Stage, schedule, startup};
+use crate::startup_releases::task_is;
 use cabloy_model::finished_run::{FinishedRun, Verdict};
-use cabloy_model::reports::agent_status::AgentStatus;
+use cabloy_model::reports::agent_status::{AgentStatus, StartupState};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -189,6 +190,49 @@ async fn a_gate_opens_after_a_task_that_the_former_process_started() {
     let calls = stage.calls();
     let (begun, asked) = of_run(&calls, &first);
     assert_eq!((begun.len(), asked.len()), (1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_migration_whose_agent_was_killed_is_blocked_at_once_until_a_person_runs_it() {
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        let mut task = startup("migrate");
+        task["timeoutMs"] = json!(TIMEOUT_MS);
+        task["retry"]["limit"] = json!(5);
+        task["blockKey"] = json!("first");
+        file["startups"] = json!([task]);
+        file["revisions"] = json!({"new": {"startups": {"migrate": "r1"}}});
+    });
+    stage.answer("/migrate", Answer::Hang);
+    let agent = stage.agent("a").revision("new").uid(UID).start();
+    first_of(&stage, "/migrate").await;
+    let app_port = agent.app_port();
+    agent.kill();
+    let agent = stage
+        .agent_again("a", app_port)
+        .revision("new")
+        .uid(UID)
+        .start();
+    let task = task_is(&agent, StartupState::Failed, "may still migrate").await;
+    assert!(task.is_blocked, "{task:?}");
+    assert!(
+        task.message.contains("cabloy run startup/migrate"),
+        "{task:?}"
+    );
+    let migrations = || {
+        let calls = stage.calls();
+        calls.iter().filter(|call| call.path == "/migrate").count()
+    };
+    assert_eq!(migrations(), 1);
+
+    // The operator writes this after `cabloy run startup/migrate`.
+    stage.answer("/migrate", Answer::Status(200));
+    stage.files.edit(|file| {
+        file["startups"][0]["blockKey"] = json!("second");
+        file["revisions"]["new"]["startups"]["migrate"] = json!("r1~again");
+    });
+    agent.until_ready().await;
+    assert_eq!(migrations(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,18 +8,22 @@
 //! ([`Target::is_idempotent`](cabloy_model::files::agent_config::target::Target::is_idempotent)), and marks the request
 //! as a query. The app may have restarted and forgotten the run. It must not start the run again then, because another
 //! agent may already have started the next attempt.
+//!
+//! A migration that cannot be queried would stay open for up to a day. So the agent records at once that its result is
+//! unknown, which blocks the task until a person runs it ([`crate::startup::Blocks`]).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cabloy_model::enums::StartupRun;
 use cabloy_model::files::agent_config::AgentFile;
+use cabloy_model::files::agent_config::target::Target;
 use cabloy_redlock::record::Record;
 use jiff::Timestamp;
 
 use crate::core::{CallRequest, Kind};
 use crate::record_id::RecordId;
-use crate::runs::{Attempt, ClaimData, Run};
+use crate::runs::{Attempt, ClaimData, Outcome, Run};
 use crate::safeguards::{Rule, Rules};
 use crate::startup::{RuntimeEnvironment, StartupPlan, Task};
 
@@ -46,13 +50,15 @@ impl Process<'_> {
     }
 }
 
-/// A former process's call that must be queried.
+/// A former process's call that has no result.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecoveredCall {
     /// The call, with the current settings of the agent's file.
     pub start: CallRequest,
     /// Fencing token. It is not lower than the token of the original call.
     pub token: u64,
+    /// Result to record. Without one, the agent queries the app.
+    pub outcome: Option<Outcome>,
 }
 
 /// Returns the calls of former processes in the same pod that may still be running at `now`.
@@ -89,13 +95,21 @@ pub fn recoverable_calls(
         }
 
         let mut call = recorded_call(record, &claimed, file, &tasks)?;
+        let mut outcome = None;
         if !call.target.is_idempotent() && rules.enforce(Rule::RecoverOnlyIdempotent) {
-            return None;
+            // Only the claim of a startup task has a key, with which a person can lift the block. An agent that only
+            // has the same name may still wait for its answer.
+            let is_blockable = claimed.block_key.is_some() && claimed.uid == process.uid;
+            if !is_blockable || !matches!(call.target, Target::Http(_)) {
+                return None;
+            }
+            outcome = Some(Outcome::orphaned(now));
         }
         call.is_query = rules.enforce(Rule::RecoverByQuery);
         Some(RecoveredCall {
             start: call,
             token: record.token,
+            outcome,
         })
     };
     records.iter().filter_map(recover).collect()
@@ -152,7 +166,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::runs::Outcome;
+    use crate::runs::OutcomeKind;
 
     const PLACE: &str = "new";
 
@@ -237,7 +251,11 @@ mod tests {
             "{records:?}"
         );
         let [
-            RecoveredCall { start: run, token },
+            RecoveredCall {
+                start: run,
+                token,
+                outcome: None,
+            },
             RecoveredCall { start: task, .. },
         ] = &recovered[..]
         else {
@@ -273,6 +291,22 @@ mod tests {
                 "s/bean/1970-01-01T00:00:01Z"
             ]
         );
+    }
+
+    #[test]
+    fn a_migration_that_cannot_be_queried_gets_an_unknown_result_at_once() {
+        let mut open = record("u/migrate/r2", "u", vec![]);
+        let mut claim: ClaimData = open.data.parse().unwrap();
+        claim.block_key = Some("key".into());
+        open.data = Data::new(&claim);
+        for (idempotent, expected) in [(true, None), (false, Some(OutcomeKind::Unknown))] {
+            let mut file = file();
+            let route = json!({"http": {"path": "/", "method": "POST", "idempotent": idempotent}});
+            file.startups[0].target = serde_json::from_value(route).unwrap();
+            let recovered = recovered_calls(std::slice::from_ref(&open), &file, 500);
+            let outcome = recovered[0].outcome.as_ref();
+            assert_eq!(outcome.map(|outcome| outcome.kind), expected);
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{UNCLEAR_ANSWER, UNREADABLE_RESULT};
+use super::{CONNECTION_BROKE, UNCLEAR_ANSWER, UNREADABLE_RESULT};
 
 /// Result of an attempt. The ledger stores it as data of the result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +63,8 @@ pub enum OutcomeKind {
     /// the connection failed. It is also used if a job may already be in its queue. The next attempt is safe, because
     /// the queue accepts each job only once.
     NotStarted,
-    /// A kind that only newer versions know. The app may have done the work, so no attempt follows.
+    /// The app may have done the work, or may still do it, so no attempt follows. A kind that only newer versions know
+    /// is read as this one.
     #[serde(other)]
     Unknown,
 }
@@ -120,6 +121,19 @@ impl Outcome {
             message: message.into(),
             retry_after_ms: pause.as_millis().try_into().ok(),
             ..Self::not_started(at)
+        }
+    }
+
+    /// Creates the result of an attempt whose agent has ended during the call, while its app may live on.
+    pub(crate) fn orphaned(at: Timestamp) -> Self {
+        Self {
+            kind: OutcomeKind::Unknown,
+            reason: CONNECTION_BROKE.to_owned(),
+            message: "the agent has restarted during the call, and the app may still migrate"
+                .into(),
+            retry_after_ms: None,
+            at,
+            output: None,
         }
     }
 

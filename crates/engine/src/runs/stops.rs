@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::retry::{NO_RESULT, POD_ENDED};
 use super::{
     AttemptStage, COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, CONNECTION_BROKE, DEADLINE_EXCEEDED,
-    Run, UNCLEAR_ANSWER,
+    OutcomeKind, Run, UNCLEAR_ANSWER,
 };
 
 /// Why an attempt has ended before its work.
@@ -18,6 +18,8 @@ pub(crate) enum Stop {
     Limit,
     /// Its pod, its app or its connection has ended.
     Interruption,
+    /// Only its agent has ended, so the app may still work on it.
+    Orphaned,
 }
 
 impl Run {
@@ -25,6 +27,9 @@ impl Run {
     pub(crate) fn stop(&self, now: Timestamp) -> Option<Stop> {
         let (_, stage) = self.last.as_ref()?;
         match stage {
+            AttemptStage::Finished(outcome) if outcome.kind == OutcomeKind::Unknown => {
+                Some(Stop::Orphaned)
+            }
             AttemptStage::Finished(outcome) => match outcome.reason.as_str() {
                 COMMAND_TIMED_OUT | COMMAND_OUT_OF_MEMORY => Some(Stop::Limit),
                 CONNECTION_BROKE | UNCLEAR_ANSWER => Some(Stop::Interruption),

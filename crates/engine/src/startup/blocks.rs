@@ -77,14 +77,18 @@ impl<'a> Blocks<'a> {
 
     fn is_stopped(self, run: &Run, now: Timestamp) -> bool {
         let has_written_retries = !self.startup.has_default_retry && self.startup.retry.limit > 0;
-        if self.startup.run != StartupRun::OncePerRevision || has_written_retries {
+        if self.startup.run != StartupRun::OncePerRevision {
             return false;
         }
         match run.stop(now) {
-            Some(Stop::Limit) => true,
+            // Written retries say that the work is safe to repeat, but not that it may run twice at once.
+            Some(Stop::Orphaned) => true,
+            Some(Stop::Limit) => !has_written_retries,
             // Kubernetes would restart a plain pod, so an app that is down must not wait for a person. Only the
             // operator knows whether it is.
-            Some(Stop::Interruption) => self.startup.block_key.is_some() && !self.has_no_ready_pod,
+            Some(Stop::Interruption) => {
+                !has_written_retries && self.startup.block_key.is_some() && !self.has_no_ready_pod
+            }
             None => false,
         }
     }

@@ -129,7 +129,7 @@ impl Task {
                 "let your startupProbe allow more time, if you have one, and "
             }
             Some(Stop::Limit) => "raise timeout, and ",
-            Some(Stop::Interruption) | None => "",
+            Some(Stop::Interruption | Stop::Orphaned) | None => "",
         };
         let (_, mut cause) = failure(&summary);
         if stopped.id != self.id() {

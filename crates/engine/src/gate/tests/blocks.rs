@@ -95,6 +95,26 @@ fn a_written_retry_continues_and_an_idempotent_route_only_in_its_release() {
 }
 
 #[test]
+fn an_attempt_whose_agent_was_killed_blocks_whatever_retry_says_and_also_without_a_ready_pod() {
+    let mut written = route(false);
+    written["hasDefaultRetry"] = json!(false);
+    for id in [NEW, OLD] {
+        for task in [route(false), written.clone()] {
+            let orphaned = ended(given_up(id, 10), "Unknown", CONNECTION_BROKE);
+            let mut pod = knowing(task, &[orphaned]);
+            assert!(waits(&pod), "{id}");
+            pod.file.has_no_ready_pod = true;
+            pod.step(501);
+            assert!(waits(&pod), "{id}");
+
+            pod.file.startups[0].block_key = Some("after cabloy run".to_owned());
+            pod.step(502);
+            assert!(!pod.status().is_blocked, "{id}");
+        }
+    }
+}
+
+#[test]
 fn a_failure_blocks_nothing_and_nor_does_a_stop_before_a_later_claim() {
     assert!(!waits(&knowing(
         command(),

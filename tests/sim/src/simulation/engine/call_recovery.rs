@@ -44,9 +44,17 @@ impl Simulation {
             environment: &host.environment(),
             nonces: &agent_host::nonces(pod, process),
         };
-        for RecoveredCall { start, token } in
-            recoverable_calls(&records, &host.file, process, host.rules, now)
+        for RecoveredCall {
+            start,
+            token,
+            outcome,
+        } in recoverable_calls(&records, &host.file, process, host.rules, now)
         {
+            if let Some(outcome) = outcome {
+                let write = ResultWrite::for_call(start.id, &start.attempt, &outcome);
+                self.record(pod, write, None)?;
+                continue;
+            }
             let nonce = start.attempt.nonce.clone();
             self.log_event(|| {
                 format!(
