@@ -222,3 +222,39 @@ async fn a_new_agent_waits_for_a_command_that_a_pod_of_the_last_release_runs() {
     .await;
     assert_eq!(starts(), "startup/migrate\n");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_command_that_a_shutdown_ends_says_so_without_its_output() {
+    require!(skip::linux());
+    let stage = Stage::new(1);
+    stage.files.edit(|file| {
+        file["schedules"] = json!([with_command(schedule("report", 1_000), false)]);
+    });
+    let [first, next] = ["a", "b"].map(|name| with_commands(&stage, stage.agent(name)));
+    let commands = json!({"report": ["sh", "-c", format!("echo noise; {WAITS}")]});
+    let file =
+        json!({"commands": commands, "beforeBoot": [], "pauseSeconds": 0, "graceSeconds": 12});
+    fs::write(stage.dir().join("boot/commands.json"), file.to_string()).unwrap();
+    let first = first.start();
+    let _runner = start_runner(&stage, "a");
+    until("the command", SOON, async || {
+        stage.dir().join("starts").exists()
+    })
+    .await;
+
+    let next = next.start();
+    let _next_runner = start_runner(&stage, "b");
+    first.drain();
+
+    let has_result = |status: &AgentStatus| {
+        let report = status.schedules.first();
+        report.is_some_and(|report| !report.results.is_empty())
+    };
+    let status = next.until("the result", has_result).await;
+    let run = status.schedules[0].results.last().unwrap();
+    assert_eq!(run.reason, "Interrupted");
+    assert!(
+        run.message.starts_with("a deploy") && !run.message.contains("noise"),
+        "{run:?}"
+    );
+}

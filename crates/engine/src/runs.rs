@@ -41,7 +41,7 @@ pub use retry::{NextStep, Policy};
 pub use rounds::Round;
 pub(crate) use stops::Stop;
 
-/// Reason of an attempt whose app has provably ended, if its schedule has `onInterrupt: Retry`.
+/// Reason of an attempt whose app has provably ended. Without `onInterrupt: Retry`, only a shutdown has this reason.
 pub const INTERRUPTED: &str = "Interrupted";
 /// Reason of an attempt whose answer does not say whether the work is done. Its run ends as unknown.
 pub const UNCLEAR_ANSWER: &str = "UnclearAnswer";

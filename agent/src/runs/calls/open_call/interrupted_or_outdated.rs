@@ -44,13 +44,15 @@ impl OpenCall {
             at: self.caller.now(),
             ..result.outcome
         };
-        let is_request = self.calls_local_app() && !self.call.target.is_command();
-        if outcome.reason == CONNECTION_BROKE && is_request && *pod.draining.borrow() {
-            let took = elapsed(started, outcome.at);
-            outcome.message = explain_shutdown(&pod.identity.pod, took).into();
+        if outcome.reason == CONNECTION_BROKE && self.calls_local_app() && *pod.draining.borrow() {
+            outcome.message = self.explain_shutdown(elapsed(started, outcome.at)).into();
+            // A migration keeps the reason that blocks its task.
+            if !self.is_startup() {
+                INTERRUPTED.clone_into(&mut outcome.reason);
+            }
         }
 
-        // Only for schedules with `onInterrupt: Retry`. The engine repeats a failure with this reason at once.
+        // With `onInterrupt: Retry`, the engine repeats a failure with this reason at once.
         // The box keeps the rare probe of the app out of the memory of every call.
         if outcome.kind != OutcomeKind::Done
             && Box::pin(self.should_retry_as_interrupted(&outcome, result.app_restarted)).await
@@ -117,13 +119,26 @@ impl OpenCall {
             .find(|schedule| schedule.name == self.call.name)
             .is_some_and(|schedule| schedule.on_interrupt == OnInterrupt::Retry)
     }
-}
 
-/// Explains a call that broke while its pod was shutting down.
-fn explain_shutdown(pod: &str, took: Duration) -> String {
-    format!(
-        "pod {pod} was shut down {} s into the run: let the app finish its calls on SIGTERM, \
-         and raise terminationGracePeriodSeconds",
-        took.as_secs()
-    )
+    /// Explains a call that broke while its pod was shutting down.
+    fn explain_shutdown(&self, took: Duration) -> String {
+        let pod = &self.caller.runs.pod;
+        // The file with the new revision may arrive only after the shutdown has begun.
+        let cause = if pod.is_outdated() {
+            "a deploy"
+        } else {
+            "a deploy or another shutdown"
+        };
+        let app_advice = if self.call.target.is_command() {
+            ""
+        } else {
+            "let the app finish its calls on SIGTERM, and "
+        };
+        format!(
+            "{cause} ended it after {} s, with pod {}: {app_advice}raise \
+             terminationGracePeriodSeconds",
+            took.as_secs(),
+            pod.identity.pod
+        )
+    }
 }
