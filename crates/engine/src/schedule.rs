@@ -13,6 +13,7 @@
 //! * `cancellation`: runs that a person cancels
 //! * `failed_ticks`: ticks that failed or were missed, and their repair
 //! * `lost_state`: ticks around the loss of a state
+//! * `longest_run`: how long runs take
 //! * `rewind`: a state that is ahead of the clock
 //! * `status`: the status that users see
 
@@ -20,6 +21,7 @@ mod cancellation;
 mod catch_up;
 mod edits_and_suspensions;
 mod late_tick;
+mod longest_run;
 mod manual;
 mod overlap;
 mod pause;
@@ -51,6 +53,7 @@ use crate::runs::{ClaimData, NextStep, Policy, Run, saturating_add, truncate_to_
 use crate::safeguards::{Rule, Rules};
 
 pub use crate::record_id::RunKey;
+pub use longest_run::LongestRun;
 pub(crate) use lost_state::lost_state;
 pub(crate) use settings::Settings;
 pub use state::ScheduleState;
@@ -475,6 +478,7 @@ impl ActiveSchedule {
             ..run_key.result(summary, open.opened_at)
         };
         self.state.add(result.clone());
+        self.record_duration(&open.run);
         // A person cancels a silent run only to free its schedule. The work of its tick may still be missing.
         let if_cancelled = if open.run.fell_silent() {
             IfCancelled::List

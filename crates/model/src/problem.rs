@@ -331,9 +331,10 @@ problems! {
         ///
         /// Watch whether the new pods start. The message has the error of the dry run.
         PodsNotChecked: Hint, Operator, Operator, None, None;
-        /// The termination grace period is too short for the requested pause.
+        /// The termination grace period is too short for the requested pause, or for a recent run of a schedule.
         ///
-        /// Raise `terminationGracePeriodSeconds`, or write a shorter `app.drain.pause`. See
+        /// Raise `terminationGracePeriodSeconds` to the number in the message. For the pause, you can also write a
+        /// shorter `app.drain.pause`. See `docs/operate/deploys.md#how-long-a-job-may-run` and
         /// `docs/guides/troubleshooting.md#requests-fail-during-a-rollout`.
         GracePeriodTooShort: Hint, Operator, Operator, None, None;
         /// A newer agent is available.

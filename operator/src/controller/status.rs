@@ -5,6 +5,7 @@
 mod agents;
 mod changes;
 mod conditions;
+mod long_runs;
 mod lost_pods;
 mod native_schedules;
 mod outdated_leader;
@@ -161,6 +162,7 @@ impl StatusBuilder<'_> {
         outdated_leader::add_warning(&mut self.findings, observed, Some(validated));
         self.findings
             .extend(agents::changed_images(observed, validated));
+        self.findings.extend(long_runs::hints(validated, observed));
         agents::add_secret_advice(&mut self.findings, validated);
         self.explain_missing_signing_key(applied);
         self.update_tasks(Some(&validated.schedules));

@@ -195,7 +195,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         Kind::NotGuaranteed => "请在 agent.resources 中写上相同的 requests 和 limits。",
         Kind::PodsNotChecked | Kind::RedisNotChecked => "请留意新 Pod 能否就绪。",
         Kind::GracePeriodTooShort => {
-            "请调大 terminationGracePeriodSeconds，或者调小 app.drain.pause。"
+            "请按提示调大 terminationGracePeriodSeconds。如果原因是停机前的等待，也可以调小 app.drain.pause。"
         }
         Kind::UpdateAvailable | Kind::OutdatedLeader => "请用 kubectl rollout restart 更新 agent。",
         Kind::TestingRedis | Kind::AwaitingRedis => "测试通过之前，Pod 继续使用原来的设置。",

@@ -11,7 +11,7 @@ use cabloy_redlock::record::Data;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::RunKey;
+use super::{LongestRun, RunKey};
 
 /// Maximum number of saved triggers and backfills that the file no longer contains.
 const MAX_HANDLED_IDS: usize = 50;
@@ -73,6 +73,8 @@ pub struct ScheduleState {
     earlier: VecDeque<(i64, i64)>,
     /// End of the last successful run, once `results` has none any more.
     pub earlier_success: Option<Timestamp>,
+    /// Longest recent attempt. Absent while all are short.
+    pub longest_run: Option<LongestRun>,
     /// Number of successful runs.
     #[serde(default)]
     pub done: u64,

@@ -106,6 +106,7 @@ impl ActiveSchedule {
             paused: self.stops().paused,
             results: self.state.latest_results(),
             last_success: self.state.last_success(),
+            longest_run_seconds: self.state.longest_run.map(|longest| longest.seconds),
             done: *done,
             failed: *failed,
             cancelled: *cancelled,

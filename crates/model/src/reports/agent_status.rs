@@ -390,6 +390,8 @@ pub struct ScheduleStatus {
     pub results: Vec<FinishedRun>,
     /// Time at which the last successful run finished.
     pub last_success: Option<Timestamp>,
+    /// Duration of the longest recent attempt that has succeeded or was interrupted. Absent while all are short.
+    pub longest_run_seconds: Option<u64>,
     /// Number of successful runs, including manual ones.
     pub done: u64,
     /// Number of runs that failed after all attempts, or had no result before their deadline.

@@ -1,3 +1,4 @@
+mod grace_period;
 mod lost_pods;
 mod pod_faults;
 mod role_moves;

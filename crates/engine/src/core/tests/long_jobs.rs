@@ -152,3 +152,22 @@ fn a_shard_may_take_the_last_slot_if_no_other_shard_runs() {
     term.answer(OutcomeKind::Done);
     assert_eq!(term.called(), ["a", "s.1of2"]);
 }
+
+#[test]
+fn the_status_has_the_longest_success_of_a_week_also_under_the_next_leader() {
+    let mut term = hourly(|_| {});
+    for (hour, seconds, kind, expected) in [
+        (1, 1, OutcomeKind::Done, None),
+        (2, 90, OutcomeKind::Done, Some(90)),
+        (3, 20, OutcomeKind::Done, Some(90)),
+        (4, 900, OutcomeKind::Rejected, Some(90)),
+        (200, 20, OutcomeKind::Done, Some(20)),
+    ] {
+        term.pass(hour * HOUR);
+        term.pass(hour * HOUR + seconds * 1_000);
+        term.answer(kind);
+        assert_eq!(term.status().longest_run_seconds, expected, "{hour}");
+    }
+    let next = term.successor(term.now + 1_000);
+    assert_eq!(next.status().longest_run_seconds, Some(20));
+}
