@@ -11,6 +11,7 @@
 
 mod boot;
 mod build;
+mod code_images;
 mod config_map_refs;
 mod config_maps;
 mod containers;
@@ -45,6 +46,7 @@ pub use build::{
     changed_images, check_named_keys, due_startups, is_quota_used_up, labels, refusal_hint,
     undeclared_ports,
 };
+pub use code_images::code_fields;
 pub use config_maps::ConfigMaps;
 pub use env_from::env_config_maps;
 pub use error::{ValidationError, instead};

@@ -20,7 +20,9 @@ use serde_json::Value;
 
 use crate::{
     boot::Boot,
+    code_images,
     config_maps::ConfigMaps,
+    json::items_of,
     pod::AgentPod,
     workload::{LiveWorkload, WorkloadRef},
 };
@@ -44,6 +46,35 @@ pub struct ObservedRevision {
     pub boot: Option<String>,
     /// Names and images of the containers.
     pub containers: Vec<(String, String)>,
+    /// Further images that bring code into a container, by its name. Most containers have no entry.
+    pub code_images: BTreeMap<String, BTreeSet<String>>,
+    /// Names of the containers with `imagePullPolicy: Always`.
+    pub always_pulled: BTreeSet<String>,
+}
+
+impl ObservedRevision {
+    /// Reads the images from the spec of a pod. The other fields are empty.
+    #[must_use]
+    pub fn of_pod(pod: &Value) -> Self {
+        let mut revision = Self::default();
+        for container in items_of(&pod["containers"]) {
+            let text = |field: &str| container[field].as_str().unwrap_or_default().to_owned();
+            revision.containers.push((text("name"), text("image")));
+            let images = code_images::of(pod, container);
+            if !images.is_empty() {
+                revision.code_images.insert(text("name"), images);
+            }
+            if container["imagePullPolicy"] == "Always" {
+                revision.always_pulled.insert(text("name"));
+            }
+        }
+        revision
+    }
+
+    /// Returns whether both revisions get their code from the same images.
+    pub(crate) fn has_same_images(&self, other: &Self) -> bool {
+        self.containers == other.containers && self.code_images == other.code_images
+    }
 }
 
 /// Revision without the injected fields.

@@ -183,7 +183,7 @@ pub struct StartupTask {
     /// How often the task runs. Default `OncePerRevision`.
     pub run: Option<StartupRun>,
     /// The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the build of the app's
-    /// image and the target of this task.
+    /// image, the further images that bring its code, and the target of this task.
     #[schemars(length(min = 1, max = 63))]
     #[x_kube(
         validation = Rule::new("self.matches('^[A-Za-z0-9._-]+$')")

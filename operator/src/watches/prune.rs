@@ -7,12 +7,11 @@ use cabloy_model::object_names::{
     BOOT_CONFIG_MAP, CLAIMED_BY, CLUSTER_LABEL, CONTAINER_INPUTS, REDIS_INPUTS, RELOADER_IGNORE,
     WORKLOAD_INPUTS, boot_prefix, prefix,
 };
-use cabloy_plan::items_of;
-use cabloy_plan::{StoredCluster, emptied_list};
+use cabloy_plan::{StoredCluster, code_fields, emptied_list};
 use k8s_openapi::{
     api::{
         apps::v1::{ControllerRevision, ReplicaSet},
-        core::v1::{ConfigMap, Container, PodSpec},
+        core::v1::ConfigMap,
     },
     apimachinery::pkg::runtime::RawExtension,
 };
@@ -56,21 +55,6 @@ impl<K: Resource + Default> Watched for PartialObjectMeta<K> {
     }
 }
 
-fn prune_pod_spec(spec: &mut PodSpec) {
-    let containers = std::mem::take(&mut spec.containers);
-    *spec = PodSpec {
-        containers: containers
-            .into_iter()
-            .map(|container| Container {
-                name: container.name,
-                image: container.image,
-                ..Container::default()
-            })
-            .collect(),
-        ..PodSpec::default()
-    };
-}
-
 impl Watched for ReplicaSet {
     fn prune(&mut self) {
         self.status = None;
@@ -80,7 +64,8 @@ impl Watched for ReplicaSet {
             .spec
             .as_ref()
             .and_then(|spec| spec.template.as_ref()?.spec.as_ref());
-        if let Some(list) = emptied_list(&json!(pod)) {
+        let pod = json!(pod);
+        if let Some(list) = emptied_list(&pod) {
             self.annotations_mut()
                 .insert(EMPTIED_LIST.into(), list.into());
         }
@@ -92,8 +77,9 @@ impl Watched for ReplicaSet {
             {
                 annotations.retain(|name, _| name == BOOT_CONFIG_MAP);
             }
-            if let Some(spec) = &mut template.spec {
-                prune_pod_spec(spec);
+            // The fields come from a `PodSpec`, so they fit one.
+            if let Ok(spec) = serde_json::from_value(code_fields(&pod)) {
+                template.spec = Some(spec);
             }
         }
     }
@@ -110,13 +96,10 @@ impl Watched for ControllerRevision {
         if let Some(list) = emptied_list(&template["spec"]) {
             self.metadata.annotations = Some([(EMPTIED_LIST.into(), list.into())].into());
         }
-        let containers: Vec<_> = items_of(&template["spec"]["containers"])
-            .map(|container| json!({ "name": container["name"], "image": container["image"] }))
-            .collect();
         let boot = &template["metadata"]["annotations"][BOOT_CONFIG_MAP];
         let template = json!({
             "metadata": { "annotations": { BOOT_CONFIG_MAP: boot } },
-            "spec": { "containers": containers },
+            "spec": code_fields(&template["spec"]),
         });
         self.data = Some(RawExtension(json!({ "spec": { "template": template } })));
     }
@@ -151,5 +134,46 @@ impl Watched for ConfigMap {
             ]
             .contains(&name.as_str())
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cabloy_plan::ObservedRevision;
+
+    use super::*;
+
+    #[test]
+    fn a_stored_revision_still_names_the_images_of_its_code() {
+        let mount = |name: &str| json!({ "name": name, "mountPath": name });
+        let pod = json!({
+            "containers": [{
+                "name": "app", "image": "node:26", "imagePullPolicy": "Always",
+                "env": [{ "name": "TZ" }], "volumeMounts": [mount("work"), mount("bundle")],
+            }],
+            "initContainers": [
+                { "name": "copy", "image": "code:1", "volumeMounts": [mount("work")] },
+            ],
+            "volumes": [
+                { "name": "work", "emptyDir": {} },
+                { "name": "bundle", "image": { "reference": "bundle:1" } },
+            ],
+        });
+        let expected = ObservedRevision::of_pod(&pod);
+        assert_eq!(expected.code_images["app"].len(), 2);
+
+        let workload = json!({ "spec": { "selector": {}, "template": { "spec": pod } } });
+        let mut set: ReplicaSet = serde_json::from_value(workload.clone()).unwrap();
+        set.prune();
+        let mut revision = ControllerRevision {
+            data: Some(RawExtension(workload)),
+            ..ControllerRevision::default()
+        };
+        revision.prune();
+        for stored in [json!(set), json!(revision.data)] {
+            let pod = &stored["spec"]["template"]["spec"];
+            assert_eq!(ObservedRevision::of_pod(pod), expected);
+            assert!(pod["containers"][0]["env"].is_null());
+        }
     }
 }

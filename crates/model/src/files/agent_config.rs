@@ -344,6 +344,10 @@ pub struct OperatorState {
     /// these to `startup_digests`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_inputs: BTreeMap<String, BTreeMap<String, String>>,
+    /// For each startup task and revision of it, digests of the further images that bring the app's code. They are no
+    /// part of `startup_digests`, because an operator of 0.7.0 would then repeat the task. Agents do not use them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub startup_code_images: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
     /// For each startup task and revision of it, the `imageID` of each build that it stands for. Agents do not use them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub startup_builds: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,

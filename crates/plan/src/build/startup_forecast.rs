@@ -15,7 +15,6 @@ use super::{
     files::{agent_file::agent_file, secret_names::SecretNames},
 };
 use crate::{
-    json::items_of,
     observed::{ObservedRevision, ObservedState},
     redis_edit::AdoptedClients,
     validate::ValidatedCluster,
@@ -133,9 +132,7 @@ fn next_revision(owner: &str, template: &Value, observed: &ObservedState) -> Obs
         .iter()
         .filter(|revision| revision.owner == owner)
         .max_by_key(|revision| revision.number);
-    let text = |value: &Value| value.as_str().map(str::to_owned);
-    let containers = items_of(&template["spec"]["containers"])
-        .filter_map(|container| Some((text(&container["name"])?, text(&container["image"])?)));
+    let boot = template["metadata"]["annotations"][BOOT_CONFIG_MAP].as_str();
     ObservedRevision {
         owner: owner.to_owned(),
         rollout: last.and_then(|last| last.rollout.clone()),
@@ -145,7 +142,7 @@ fn next_revision(owner: &str, template: &Value, observed: &ObservedState) -> Obs
         // Leave out the creation time. A revision that was just created would stay out of the file until its build is
         // known, and so would be missing from the forecast.
         created: None,
-        boot: text(&template["metadata"]["annotations"][BOOT_CONFIG_MAP]),
-        containers: containers.collect(),
+        boot: boot.map(str::to_owned),
+        ..ObservedRevision::of_pod(&template["spec"])
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use cabloy_crds::resource::workload::WorkloadKind;
 use cabloy_model::object_names::{BOOT_CONFIG_MAP, ROLLOUT_HASH};
-use cabloy_plan::items_of;
 use cabloy_plan::{ClusterRef, LiveWorkload, ObservedRevision, WorkloadRef};
 use k8s_openapi::api::apps::v1::{ControllerRevision, ReplicaSet};
 use kube::{
@@ -203,7 +202,6 @@ pub fn controller_revision_boot(revision: &ControllerRevision) -> Option<String>
 #[must_use]
 pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
     let template = set.spec.as_ref()?.template.as_ref()?;
-    let containers = template.spec.iter().flat_map(|spec| &spec.containers);
     let (kind, owner) = owner(set)?;
     let rollout = (kind == "Rollout").then(|| owner.clone());
     let (hash, number) = match rollout {
@@ -219,14 +217,7 @@ pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
         number: revision_number(set, set.annotations().get(number)?)?,
         created: set.creation_timestamp().map(|time| time.0),
         boot: replica_set_boot(set),
-        containers: containers
-            .map(|container| {
-                (
-                    container.name.clone(),
-                    container.image.clone().unwrap_or_default(),
-                )
-            })
-            .collect(),
+        ..ObservedRevision::of_pod(&json!(template.spec))
     })
 }
 
@@ -235,7 +226,6 @@ pub fn replica_set(set: &ReplicaSet) -> Option<ObservedRevision> {
 pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevision> {
     let (kind, owner) = owner(revision)?;
     let template = &revision.data.as_ref()?.0["spec"]["template"];
-    let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
     Some(ObservedRevision {
         owner,
         rollout: None,
@@ -248,9 +238,7 @@ pub fn controller_revision(revision: &ControllerRevision) -> Option<ObservedRevi
         number: u64::try_from(revision.revision).ok()?,
         created: revision.creation_timestamp().map(|time| time.0),
         boot: controller_revision_boot(revision),
-        containers: items_of(&template["spec"]["containers"])
-            .map(|container| (text(&container["name"]), text(&container["image"])))
-            .collect(),
+        ..ObservedRevision::of_pod(&template["spec"])
     })
 }
 

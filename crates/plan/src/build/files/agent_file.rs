@@ -115,6 +115,7 @@ pub(crate) fn agent_file(
             pod_startups: succeeded_pod_startups(validated, &state_before, observed),
             startup_digests: BTreeMap::new(),
             startup_inputs: BTreeMap::new(),
+            startup_code_images: BTreeMap::new(),
             startup_builds: BTreeMap::new(),
             startup_images: BTreeMap::new(),
             replaced_images: BTreeMap::new(),

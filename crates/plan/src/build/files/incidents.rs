@@ -150,9 +150,10 @@ fn pending_migration<'a>(
 ) -> serde_json::Result<Option<&'a str>> {
     // Prefer the injected revision with the same images, because the revision of a task can depend on the hash of the
     // pods that run it.
-    let injected = observed.revisions.iter().rfind(|revision| {
-        revision.owner == ungated.owner && revision.containers == ungated.containers
-    });
+    let injected = observed
+        .revisions
+        .iter()
+        .rfind(|revision| revision.owner == ungated.owner && revision.has_same_images(ungated));
     // Treat the release as the newest revision, because a `startups[].revision` in the resource applies only to the
     // newest pods.
     let mut release = injected.unwrap_or(ungated).clone();

@@ -95,10 +95,7 @@ fn is_first_of_image(pod: &AgentPod, live: &LiveWorkload, observed: &ObservedSta
             revisions().rfind(|other| other.rollout == own.rollout && other.number < own.number),
         );
     }
-    !before.is_empty()
-        && before
-            .iter()
-            .all(|other| other.containers != own.containers)
+    !before.is_empty() && before.iter().all(|other| !other.has_same_images(own))
 }
 
 /// Returns whether a pod that is starting may begin a migration.

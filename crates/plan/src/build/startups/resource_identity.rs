@@ -40,6 +40,7 @@ pub(crate) fn without_foreign_tasks<'a>(
         let state = &mut file.operator_state;
         state.startups.clear();
         state.startup_digests.clear();
+        state.startup_code_images.clear();
         state.startup_builds.clear();
     }
     observed

@@ -20,7 +20,7 @@ use cabloy_model::{
 };
 
 pub(in crate::build) use self::inputs::TaskInputs;
-use self::inputs::{Known, commands_of, image_of};
+use self::inputs::{Known, code_images_of, commands_of, image_of};
 use super::resource_identity;
 use crate::{
     former,
@@ -148,7 +148,7 @@ fn task_revision(
     ))
 }
 
-/// Returns a hash of the app's image, and of the task as the pods of a revision would run it.
+/// Returns a hash of the images with the app's code, and of the task as the pods of a revision would run it.
 ///
 /// The hash also covers the resource's UID, or the `build`, but only if the ledger may have a record of the same task
 /// from an earlier resource or another build. So the pods of a new tag need not wait until kubelet reports their build.
@@ -179,8 +179,9 @@ fn new_task_revision(
     } else {
         ""
     };
-    if !uid.is_empty() || !build.is_empty() {
-        return Ok(hash(&format!("{text}{uid}{build}")));
+    let code_images = code_images_of(validated, observed, revision);
+    if !uid.is_empty() || !build.is_empty() || !code_images.is_empty() {
+        return Ok(hash(&format!("{text}{uid}{build}{code_images}")));
     }
     let former = former::task_texts(written)?;
     let mut codes = former.iter().map(|text| hash(text));

@@ -27,6 +27,18 @@ impl App {
 
     /// Adds a revision whose pods have this command, and returns the revision of its task.
     fn deploy(&mut self, image: &str, program: &str) -> String {
+        self.add_revision(image, program);
+        self.reconcile()
+    }
+
+    /// Deploys a plain image of Node.js, which gets its code from another image.
+    fn deploy_code(&mut self, image: &str) -> String {
+        self.add_revision("node:26", "knex");
+        self.observed.revisions.last_mut().unwrap().code_images = code_from(image);
+        self.reconcile()
+    }
+
+    fn add_revision(&mut self, image: &str, program: &str) {
         let number = self
             .observed
             .revisions
@@ -44,7 +56,6 @@ impl App {
             boot: Some(program.to_owned()),
             ..revision(&format!("pods-{number}"), number, image)
         });
-        self.reconcile()
     }
 
     /// Makes the first revision the newest one again.
@@ -109,6 +120,54 @@ impl App {
         file.operator_state.startup_digests.clear();
         file.startups[0].has_default_retry = false;
     }
+}
+
+fn code_from(image: &str) -> BTreeMap<String, BTreeSet<String>> {
+    [("app".to_owned(), [image.to_owned()].into())].into()
+}
+
+#[test]
+fn a_new_image_with_the_code_runs_the_task_and_an_earlier_one_does_not() {
+    let mut app = App::with_command();
+    let without = app.deploy("node:26", "knex");
+    app.report("Done", false);
+    let first = app.deploy_code("code:1");
+    app.report("Done", false);
+    assert_ne!(first, without);
+    assert_eq!(app.deploy_code("code:1"), first, "a restart");
+    assert_ne!(app.deploy_code("code:2"), first);
+    app.report("Done", false);
+
+    app.observed.revisions.drain(..3);
+    app.raise_timeout();
+    assert_eq!(app.deploy_code("code:1"), first);
+    assert_ne!(app.deploy_code("code:3"), without);
+}
+
+#[test]
+fn revisions_that_0_7_0_has_named_without_the_image_of_their_code_keep_their_name() {
+    let mut app = App::with_command();
+    let name = app.deploy("node:26", "knex");
+    app.report("Done", false);
+    app.deploy("node:26", "knex");
+    let state = |app: &App| app.observed.agent_file.clone().unwrap().operator_state;
+    let digests = state(&app).startup_digests;
+
+    app.observed.revisions[0].code_images = code_from("code:1");
+    app.observed.revisions[1].code_images = code_from("code:2");
+    assert_eq!(app.reconcile(), name);
+    assert_eq!(app.deploy_code("code:2"), name);
+    assert_eq!(app.undo(), name);
+
+    // After a rollback, 0.7.0 finds its own digest under each name, and drops the field that it does not know.
+    let next = app.deploy_code("code:3");
+    assert_ne!(next, name);
+    let stored = state(&app).startup_digests;
+    assert_eq!(stored["migrate"][&next], digests["migrate"][&name]);
+    let file = app.observed.agent_file.as_mut().unwrap();
+    file.operator_state.startup_code_images.clear();
+    assert_eq!(app.reconcile(), next);
+    assert_eq!(app.deploy_code("code:2"), name);
 }
 
 #[test]

@@ -29,6 +29,9 @@ use crate::{
 pub(in crate::build) struct TaskInputs {
     /// Digests of the image's name and the target.
     digests: BTreeMap<String, BTreeMap<String, String>>,
+    /// Results of [`code_images_of`]. A revision has several if an operator that ignored these images has named it.
+    /// It has no entry if Kubernetes has deleted its pod templates, and no such image is known.
+    code_images: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
     /// The `imageID` of the first pod, and of each pod in which a rerun has succeeded.
     builds: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
 }
@@ -55,6 +58,7 @@ impl TaskInputs {
         };
         let mut inputs = Self {
             digests: former::startup_digests(file),
+            code_images: file.operator_state.startup_code_images.clone(),
             builds: file.operator_state.startup_builds.clone(),
         };
         inputs.add_described(file, validated, observed);
@@ -70,7 +74,13 @@ impl TaskInputs {
     ) {
         self.add_described(file, validated, observed);
         retain_known(&mut self.digests, file);
+        // Most apps have no further images, and their file need not say so.
+        for of_task in self.code_images.values_mut() {
+            of_task.retain(|_, digests| digests.iter().any(|digest| !digest.is_empty()));
+        }
+        retain_known(&mut self.code_images, file);
         retain_known(&mut self.builds, file);
+        file.operator_state.startup_code_images = self.code_images;
         file.operator_state.startup_digests = self.digests;
         file.operator_state.startup_builds = self.builds;
     }
@@ -81,6 +91,8 @@ impl TaskInputs {
         validated: &ValidatedCluster,
         observed: &ObservedState,
     ) {
+        // An entry is complete at once. Otherwise that of a named revision would grow with each deploy.
+        let complete = self.code_images.clone();
         for revision in observed.revisions.iter().rev() {
             let Some(described) = file.revisions.get(&revision.hash) else {
                 continue;
@@ -94,6 +106,12 @@ impl TaskInputs {
                 digests
                     .entry(code.to_owned())
                     .or_insert_with(|| digest(validated, observed, revision, task));
+                let of_task = complete.get(&task.name);
+                if of_task.is_none_or(|of_task| !of_task.contains_key(code)) {
+                    let of_task = self.code_images.entry(task.name.clone()).or_default();
+                    let images = of_task.entry(code.to_owned()).or_default();
+                    images.insert(code_images_of(validated, observed, revision));
+                }
 
                 let succeeded = file.operator_state.startup_images.get(&task.name);
                 let mut new = succeeded.map_or_else(BTreeSet::new, |all| migrated(all, code));
@@ -127,6 +145,18 @@ impl TaskInputs {
             return Known::Nothing;
         };
         let own_digest = digest(validated, observed, revision, task);
+        let own_images = code_images_of(validated, observed, revision);
+        let recorded = self.code_images.get(&task.name);
+        let images_of = |code: &str| recorded?.get(code);
+        // If nothing is known about a revision's further images, the app's own image must identify the release. It
+        // does not if other revisions have had it with code from elsewhere.
+        let is_image_shared = digests
+            .iter()
+            .any(|(code, digest)| *digest == own_digest && images_of(code).is_some());
+        let has_own_images = |code: &&str| match images_of(code) {
+            Some(images) => images.contains(&own_images),
+            None => own_images.is_empty() || !is_image_shared,
+        };
         let described =
             |pods: &ObservedRevision| described_revision(observed, &task.name, &pods.hash);
         let file = observed.agent_file.as_ref();
@@ -137,6 +167,7 @@ impl TaskInputs {
             .chain(finished.into_iter().flatten().rev().map(String::as_str))
             .chain(newest_first)
             .filter(|code| digests.get(*code) == Some(&own_digest))
+            .filter(has_own_images)
             .collect();
         let Some(&first) = same_tag.first() else {
             return Known::Nothing;
@@ -261,6 +292,17 @@ pub(super) fn image_of<'a>(
     revision: &'a ObservedRevision,
 ) -> &'a str {
     app_container(validated, observed, revision).map_or("", |(_, image)| image)
+}
+
+/// Returns the digest of the further images that bring the app's code. It is empty if there are none.
+pub(super) fn code_images_of(
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    revision: &ObservedRevision,
+) -> String {
+    app_container(validated, observed, revision)
+        .and_then(|(container, _)| revision.code_images.get(container))
+        .map_or_default(|images| hex(&[json!(images).to_string().as_bytes()], 12))
 }
 
 /// Returns the commands that the pods of a revision have, or `None` if its boot `ConfigMap` is unknown.
