@@ -11,7 +11,7 @@ use cabloy_model::reports::agent_status::StartupState;
 use cabloy_model::task_id::TaskRevision;
 
 use crate::{
-    observed::{ObservedState, PollResult},
+    observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
     workload_revisions::app_container,
 };
@@ -168,6 +168,50 @@ pub(crate) fn migrated<'a>(
         .collect()
 }
 
+/// Returns whether another `imageID` in these pods counts as new code for the revision `code` of a task.
+///
+/// An `imageID` depends on the node: if two tags have equal contents, a node with both reports one ID for either. Once
+/// a later release has migrated, that mistake would run an old migration on the newer database. So the ID then counts
+/// only if kubelet asks the registry at each start, which is how a tag gets reused.
+pub(super) fn compares_builds(
+    file: &AgentFile,
+    validated: &ValidatedCluster,
+    observed: &ObservedState,
+    revision: &ObservedRevision,
+    task: &str,
+    code: &str,
+) -> bool {
+    let Some((container, image)) = app_container(validated, observed, revision) else {
+        return false;
+    };
+    // A digest always names the same build.
+    if image.contains('@') {
+        return false;
+    }
+    if revision.always_pulled.contains(container) {
+        return true;
+    }
+
+    // The file lists the revisions in the order in which they have finished.
+    let finished = file.operator_state.startups.get(task);
+    let position = |code: &str| {
+        finished?
+            .iter()
+            .rposition(|text| TaskRevision::parse(text).code == code)
+    };
+    let Some(own) = position(code) else {
+        return true;
+    };
+    // Another workload may have an image of its own, whose migration says nothing about this one.
+    let has_later_release = observed
+        .revisions
+        .iter()
+        .filter(|other| other.owner == revision.owner && !other.has_same_images(revision))
+        .filter_map(|other| file.revisions.get(&other.hash)?.startups.get(task))
+        .any(|text| position(TaskRevision::parse(text).code) > Some(own));
+    !has_later_release
+}
+
 fn pod_of_success<'a>(observed: &'a ObservedState, task: &str, revision: &str) -> Option<&'a str> {
     observed
         .reports
@@ -208,9 +252,6 @@ fn builds<'a>(
             && !listed.outdated
             && !listed.awaits_image
             && let Some((container, image)) = app_container(validated, observed, revision)
-            // Skip an image that is pinned by a digest. It is always the same build, although nodes may report
-            // different IDs for it.
-            && !image.contains('@')
             && let Some(digest) = pod.image_digests.get(container)
         {
             let build = Build {
@@ -218,12 +259,13 @@ fn builds<'a>(
                 image,
                 digest,
             };
-            for key in listed
-                .startups
-                .iter()
-                .filter(|(task, _)| follows_image(task))
-            {
-                builds.entry(key).or_default().push(build);
+            for (task, text) in &listed.startups {
+                let code = TaskRevision::parse(text).code;
+                if follows_image(task)
+                    && compares_builds(file, validated, observed, revision, task, code)
+                {
+                    builds.entry((task, text)).or_default().push(build);
+                }
             }
         }
     }

@@ -243,6 +243,49 @@ fn a_rollout_runs_the_task_again_only_for_another_build_of_a_tag() {
 }
 
 #[test]
+fn after_a_later_release_another_build_of_a_tag_counts_only_if_it_is_always_pulled() {
+    for is_always_pulled in [false, true] {
+        let mut app = App::with_command();
+        let first = app.deploy("shop:2", "knex");
+        app.pull("a");
+        app.report("Done", false);
+        app.pull("a");
+        app.deploy("shop:3", "knex");
+        app.report("Done", false);
+
+        let pulled = BTreeSet::from_iter(is_always_pulled.then(|| "app".to_owned()));
+        app.observed.revisions[0].always_pulled.clone_from(&pulled);
+        app.undo();
+        assert_eq!(app.pull("b"), first);
+        let validated = sound(&json!({"startups": [app.task]}));
+        let warnings = changed_images(&validated, &app.observed);
+        assert_eq!(warnings.len(), usize::from(is_always_pulled));
+
+        // The warning advises a restart.
+        app.add_revision("shop:2", "knex");
+        app.observed.revisions.last_mut().unwrap().always_pulled = pulled;
+        app.reconcile();
+        assert_eq!(app.pull("b") != first, is_always_pulled);
+        assert_eq!(changed_images(&validated, &app.observed).len(), 0);
+    }
+}
+
+#[test]
+fn the_migration_of_another_workload_is_no_later_release() {
+    let mut app = App::with_command();
+    app.deploy("shop:staging", "knex");
+    let first = app.pull("a");
+    app.report("Done", false);
+    app.observed.revisions.push(ObservedRevision {
+        owner: "uid-of-worker".into(),
+        ..revision("worker", 2, "worker:staging")
+    });
+    app.report("Done", false);
+    app.deploy("shop:staging", "knex");
+    assert_ne!(app.pull("b"), first);
+}
+
+#[test]
 fn a_build_does_not_share_the_open_task_of_another() {
     let mut app = App::with_command();
     app.deploy("shop:staging", "knex");

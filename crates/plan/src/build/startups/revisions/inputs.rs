@@ -17,7 +17,7 @@ use serde_json::json;
 use super::{described_revision, is_finished};
 use crate::{
     boot::stored_commands,
-    build::startups::images::migrated,
+    build::startups::images::{compares_builds, migrated},
     former,
     observed::{ObservedRevision, ObservedState, PollResult},
     validate::ValidatedCluster,
@@ -179,8 +179,9 @@ impl TaskInputs {
         let is_settled =
             described(revision) == Some(first) && entry.is_some_and(|entry| !entry.awaits_image);
         let builds = |code: &&str| self.of(&task.name, code);
-        let can_differ = !image_of(validated, observed, revision).contains('@')
-            && same_tag.iter().any(|code| builds(code).is_some());
+        let can_differ = file.is_some_and(|file| {
+            compares_builds(file, validated, observed, revision, &task.name, first)
+        }) && same_tag.iter().any(|code| builds(code).is_some());
         let known = match build_of(validated, observed, revision) {
             _ if is_settled || !can_differ => first,
             None => return Known::SameTag(first),
