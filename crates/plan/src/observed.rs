@@ -234,6 +234,25 @@ impl ObservedState {
         pods
     }
 
+    /// Returns whether `revisions` has the revision of the workload's present pod template. After a deploy, Kubernetes
+    /// takes a moment to create it, and the watch another one to deliver it.
+    #[must_use]
+    pub fn has_present_revision(&self, live: &LiveWorkload) -> bool {
+        let number = live.0["metadata"]["annotations"]["deployment.kubernetes.io/revision"]
+            .as_str()
+            .and_then(|number| number.parse::<u64>().ok());
+        // That of a `StatefulSet`. A `DaemonSet` names none.
+        let hash = live.0["status"]["updateRevision"].as_str();
+        let own = || {
+            self.revisions
+                .iter()
+                .filter(|revision| revision.owner == live.uid() && revision.rollout.is_none())
+        };
+        live.is_observed()
+            && number.is_none_or(|number| own().any(|revision| revision.number == number))
+            && hash.is_none_or(|hash| own().any(|revision| revision.hash == hash))
+    }
+
     /// Returns the number of ready pods of a workload that lack the injected fields.
     ///
     /// Nobody watches those pods. They are the part of the workload's own counts for which the pods

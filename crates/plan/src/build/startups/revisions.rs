@@ -132,6 +132,15 @@ fn task_revision(
     }
 
     if let Some(named) = named {
+        // A chart edits the workload and the resource together. If the old pods got the new name, they would run the
+        // task with their old code, and the new pods would find it done.
+        let is_being_replaced = owner(validated, observed, revision)
+            .is_some_and(|(_, live)| !observed.has_present_revision(live));
+        if is_being_replaced
+            && let Some(described) = described_revision(observed, &task.name, &revision.hash)
+        {
+            return Ok(Some(Choice::Final(described.to_owned())));
+        }
         return Ok(Some(Choice::Final(named.clone())));
     }
     if ran_under_revision_hash(observed, &task.name, &revision.hash) {

@@ -286,6 +286,35 @@ fn the_migration_of_another_workload_is_no_later_release() {
 }
 
 #[test]
+fn a_named_revision_that_comes_with_a_deploy_never_reaches_the_old_pods() {
+    let mut app = App::with_command();
+    app.task["revision"] = json!("v1");
+    app.deploy("shop:1", "knex");
+    app.report("Done", false);
+    let set_workload = |app: &mut App, observed_generation: u32, number: &str| {
+        let live = app
+            .observed
+            .workloads
+            .values_mut()
+            .flatten()
+            .next()
+            .unwrap();
+        live.0["metadata"]["generation"] = json!(2);
+        live.0["metadata"]["annotations"] = json!({"deployment.kubernetes.io/revision": number});
+        live.0["status"] = json!({"observedGeneration": observed_generation});
+    };
+
+    app.task["revision"] = json!("v2");
+    for (observed_generation, number) in [(1, "1"), (2, "2")] {
+        set_workload(&mut app, observed_generation, number);
+        assert_eq!(app.reconcile(), "v1");
+    }
+    assert_eq!(app.deploy("shop:2", "knex"), "v2");
+    let file = app.observed.agent_file.unwrap();
+    assert_eq!(file.revisions["pods-1"].startups["migrate"], "v1");
+}
+
+#[test]
 fn a_build_does_not_share_the_open_task_of_another() {
     let mut app = App::with_command();
     app.deploy("shop:staging", "knex");

@@ -16,6 +16,7 @@ impl World {
         let mut world = Self::with_app(&json!({"image": image}));
         let validated = sound(spec);
         world.reconcile(&validated);
+        world.live.0["status"]["observedGeneration"] = json!(world.live.generation());
         let reference = validated.workloads[0].reference.clone();
         world.observed.workloads = [(reference, Some(world.live.clone()))].into();
         world.observed.revisions.push(ObservedRevision {
