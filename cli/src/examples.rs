@@ -22,6 +22,10 @@ const EXAMPLES: &[(&str, &str)] = &[
         "status --all-namespaces --short",
         "List all apps, one in each row",
     ),
+    (
+        "status --wait --timeout 15m",
+        "Wait in a pipeline until the deploy has succeeded or failed",
+    ),
     ("status nightly-report --watch", "Watch one schedule"),
     (
         "history --since 12h --failed",

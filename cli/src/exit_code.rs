@@ -17,7 +17,7 @@ pub enum Failure {
     /// The cluster does not answer, or the user lacks a right.
     #[error("{0}")]
     Cluster(String),
-    /// A run was requested, and has no result yet. A script must not repeat the command.
+    /// A run or a deploy has no result yet. A script must not request the run again.
     #[error("{0}")]
     Pending(String),
 }

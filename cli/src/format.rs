@@ -3,6 +3,7 @@
 pub mod cron;
 
 use cabloy_model::message::Message;
+use cabloy_model::syntax::duration::InvalidDuration;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -42,6 +43,16 @@ pub fn tick(tick: Timestamp, zone: &TimeZone, local: &TimeZone) -> String {
 /// Returns the sentence of a message, with our times in this zone. The app's text stays as it is.
 pub fn in_zone(message: &Message, zone: &TimeZone) -> String {
     message.sentence_with(|at| zoned(at, zone))
+}
+
+/// Parses the value of `--timeout`.
+pub fn parse_timeout(text: &str) -> Result<Duration, InvalidDuration> {
+    // kubectl takes zero without a unit.
+    if text == "0" {
+        return Ok(Duration::ZERO);
+    }
+    text.parse::<cabloy_model::syntax::duration::Duration>()
+        .map(Duration::from)
 }
 
 /// Formats a time so that [`parse_time`] reads it.

@@ -2,6 +2,7 @@
 //! I/O.
 
 pub mod app;
+pub mod deploy;
 pub mod failed_jobs;
 pub mod failed_ticks;
 pub mod history;

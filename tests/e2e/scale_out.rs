@@ -240,13 +240,8 @@ async fn nightly_workers_scale_by_the_backlog_and_the_printed_edit_moves_the_que
         &patch,
     ];
     stage.kubectl(&patch).await;
-    for condition in ["RolledOut", "DataMoved"] {
-        let condition = format!("--for=condition={condition}");
-        let timeout = format!("--timeout={}s", ROLLOUT.as_secs());
-        stage
-            .kubectl(&["wait", "cabloycluster/shop", &condition, &timeout])
-            .await;
-    }
+    let timeout = format!("--timeout={}s", 2 * ROLLOUT.as_secs());
+    user.expect(&["status", "--wait", &timeout], 0, "").await;
     await_queue(&user, "no backlog", |queue| queue.backlog == 0).await;
     autoscale(&stage, 0).await;
 

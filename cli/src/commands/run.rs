@@ -10,7 +10,6 @@ use cabloy_diagnosis::texts::EN;
 use cabloy_model::message::Suggestion;
 use cabloy_model::remedy::Remedy;
 use cabloy_model::request::{Request, new_id, unused_id};
-use cabloy_model::syntax::duration::{self, InvalidDuration};
 use cabloy_model::syntax::invocation::Invocation;
 use cabloy_model::task_id::TaskId;
 use clap::Args;
@@ -66,21 +65,14 @@ pub struct RunArgs {
     #[arg(long)]
     no_wait: bool,
     /// Stop waiting after this time, such as 10m, with exit code 4. The run continues. Default: no limit, as with 0
-    #[arg(long, value_name = "DURATION", value_parser = parse_timeout, conflicts_with = "no_wait")]
+    #[arg(long, value_name = "DURATION", value_parser = format::parse_timeout)]
+    #[arg(conflicts_with = "no_wait")]
     timeout: Option<Duration>,
     #[command(flatten)]
     cluster: ClusterArgs,
     /// Print only the result. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
-}
-
-fn parse_timeout(text: &str) -> Result<Duration, InvalidDuration> {
-    // kubectl takes zero without a unit.
-    if text == "0" {
-        return Ok(Duration::ZERO);
-    }
-    text.parse::<duration::Duration>().map(Duration::from)
 }
 
 impl RunArgs {

@@ -2,6 +2,7 @@
 
 pub mod render;
 mod short;
+mod wait;
 
 use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
@@ -25,6 +26,7 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
 /// Options of `cabloy status`.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub struct StatusArgs {
     /// Show only this schedule, with its open runs
     name: Option<String>,
@@ -39,6 +41,13 @@ pub struct StatusArgs {
     /// Show the state again every two seconds, until Ctrl-C
     #[arg(short, long)]
     watch: bool,
+    /// First wait until the present edit and deploy are rolled out and ready, and their data has moved. Fail as soon
+    /// as a migration has failed for good, or the edit is refused or needs your decision
+    #[arg(long, conflicts_with_all = ["name", "all_namespaces", "watch"])]
+    wait: bool,
+    /// Stop waiting after this time, such as 10m, with exit code 4. Default: no limit, as with 0
+    #[arg(long, value_name = "DURATION", value_parser = format::parse_timeout, requires = "wait")]
+    timeout: Option<Duration>,
     /// Output format. Later versions only add fields
     #[arg(short, long)]
     output: Option<Output>,
@@ -52,6 +61,9 @@ struct Report {
 
 pub async fn run(args: StatusArgs) -> Result<(), Failure> {
     let cluster = args.cluster.connect().await?;
+    if args.wait {
+        Box::pin(wait::until_deployed(&cluster, args.timeout)).await?;
+    }
     let mut report = read(&cluster, &args).await?;
     loop {
         if let Some(output) = args.output {

@@ -150,6 +150,8 @@ pub struct Prepared {
     pub agent_files_hash: Option<String>,
     /// Hash of `leader.json`, which has the state that changes while the app runs.
     pub leader_file_hash: Option<String>,
+    /// Revision of each startup task in those files, by the hash of each workload's newest pods.
+    pub task_revisions: BTreeMap<String, BTreeMap<String, String>>,
     /// Name of the Secret with the signing key, if there are agents.
     pub signing_secret: Option<String>,
     /// Moves of data to other Redis servers.
@@ -212,6 +214,12 @@ pub fn build(
     let boots = boots_after(&workloads, &new_boots, observed);
     let roles = role_config_map::render(validated, observed, &boots)?;
 
+    let task_revisions = file
+        .iter()
+        .flat_map(|file| &file.revisions)
+        .filter(|(_, revision)| !revision.outdated)
+        .map(|(hash, revision)| (hash.clone(), revision.startups.clone()))
+        .collect();
     let mut config_maps = roles.maps;
     let mut agent_files_hash = None;
     let mut leader_file_hash = None;
@@ -260,6 +268,7 @@ pub fn build(
         deletion_policy: validated.deletion_policy,
         agent_files_hash,
         leader_file_hash,
+        task_revisions,
         signing_secret,
         moves,
     })

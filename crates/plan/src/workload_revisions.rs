@@ -20,6 +20,16 @@ pub(crate) fn is_newest(observed: &ObservedState, revision: &ObservedRevision) -
     })
 }
 
+impl ObservedState {
+    /// Returns whether the workload of the pods with this hash has a newer revision.
+    #[must_use]
+    pub fn is_replaced(&self, hash: &str) -> bool {
+        self.revisions
+            .iter()
+            .any(|revision| revision.hash == hash && !is_newest(self, revision))
+    }
+}
+
 /// Returns the workload of a revision.
 pub(crate) fn owner<'a>(
     validated: &'a ValidatedCluster,

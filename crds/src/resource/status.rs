@@ -174,6 +174,8 @@ pub struct WorkloadStatus {
     pub state: String,
     /// Explains the state.
     pub message: Option<String>,
+    /// Generation of the workload that the status describes. Absent for a moment after a deploy or an edit.
+    pub observed_generation: Option<i64>,
     /// Desired number of pods.
     pub replicas: Option<i32>,
     /// Number of pods of the newest revision that are ready.

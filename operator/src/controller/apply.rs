@@ -8,6 +8,8 @@ pub mod removal;
 pub mod ungated;
 pub mod workloads;
 
+use std::collections::BTreeMap;
+
 use cabloy_crds::resource::DeletionPolicy;
 use cabloy_model::problem::ProblemKind;
 use cabloy_plan::{
@@ -121,6 +123,8 @@ pub struct Applied {
     pub warnings: Vec<String>,
     /// Message of the API server if it does not allow the operator to create the signing key.
     pub signing_secret_error: Option<String>,
+    /// Revision of each startup task in the written files, by the hash of each workload's newest pods.
+    pub task_revisions: BTreeMap<String, BTreeMap<String, String>>,
     /// Moves of data to other Redis servers.
     pub moves: RoleMoves,
     /// Number of written objects.
@@ -156,6 +160,7 @@ pub async fn apply(
         deletion_policy,
         agent_files_hash: agent_files,
         leader_file_hash,
+        task_revisions,
         signing_secret,
         moves,
     } = prepared;
@@ -245,6 +250,7 @@ pub async fn apply(
         unwritten,
         warnings,
         signing_secret_error: signing_refused,
+        task_revisions,
         moves,
         writes,
     })

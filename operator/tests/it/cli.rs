@@ -8,7 +8,7 @@ use cabloy_testkit::wait::until;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::harness::{SOON, Stage, deployment, shop, text};
+use crate::harness::{SOON, Stage, deployment, make_ready, shop, text};
 
 /// Exit code and output of `cabloy`.
 #[derive(Debug)]
@@ -284,4 +284,35 @@ async fn a_plan_names_all_that_a_first_apply_does_and_advises_it_only_without_er
     let plan = stage.plan(&spec(3000)).await;
     plan.assert_row("Startup tasks migrate has not finished yet");
     assert!(!plan.text.contains("Containers"), "{plan:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pipeline_waits_for_the_present_deploy_and_fails_with_the_cause() {
+    let stage = Stage::set("wait").await;
+    let wait = async |timeout: &str| {
+        let args = ["status", "--wait", "--timeout", timeout];
+        stage.cabloy(&args).await
+    };
+    let spec = json!({ "agent": { "enabled": false } });
+    stage.apply(&shop(&spec)).await;
+    let missing = wait("2m").await;
+    assert_eq!(missing.code, Some(1), "{missing:?}");
+    assert!(missing.error.contains("create it"), "{missing:?}");
+
+    stage.apply(&deployment("web")).await;
+    stage
+        .await_condition("shop", "WorkloadsApplied", "True", "Applied")
+        .await;
+    make_ready(stage.cluster, &stage.namespace).await;
+    let ready = wait("2m").await;
+    assert_eq!(ready.code, Some(0), "{ready:?}");
+
+    // The status is still that of the ready release, and nothing makes the new pod ready.
+    let deploy = ["set", "image", "deployment/web", "app=shop:2"];
+    stage.kubectl(&deploy).await;
+    let open = wait("3s").await;
+    assert_eq!(open.code, Some(4), "{open:?}");
+    make_ready(stage.cluster, &stage.namespace).await;
+    let ready = wait("2m").await;
+    assert_eq!(ready.code, Some(0), "{ready:?}");
 }

@@ -85,9 +85,9 @@ impl Task {
         let deadline = attempt.map(|attempt| attempt.deadline);
         let (until, reason) = match step {
             TaskStep::Own(NextStep::Wait(until)) => (Some(*until), None),
-            TaskStep::Own(NextStep::Finished(summary)) | TaskStep::RetryAt(_, summary) => {
-                (None, Some(summary.reason.clone()))
-            }
+            TaskStep::Own(NextStep::Finished(summary)) => (None, Some(summary.reason.clone())),
+            // The time tells readers that the task has not failed for good.
+            TaskStep::RetryAt(time, summary) => (Some(*time), Some(summary.reason.clone())),
             _ => (deadline, None),
         };
 

@@ -608,7 +608,7 @@ pub struct StartupStatus {
     /// Deadline of the running attempt. No other attempt starts earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,
-    /// Time that `message` names: a deadline, or that of the next attempt.
+    /// Deadline for which the task waits, or time of its next attempt. A task that has failed for good has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// Reason of the last attempt of a failed task, such as `ConnectionBroke`.

@@ -160,7 +160,9 @@ fn report<'a>(
         termination,
         may_be_restarting: termination
             .is_some_and(|end| observed.at.duration_since(end.at) < MAX_BACKOFF),
-        has_old_revision: revision.is_some_and(|revision| revision.outdated),
+        // The file learns of a deploy only in this reconciliation.
+        has_old_revision: revision.is_some_and(|revision| revision.outdated)
+            || observed.is_replaced(&status.revision.hash),
         has_old_configuration: is_outdated(observed, pod),
     }
 }

@@ -81,6 +81,7 @@ fn applied(outcome: WorkloadOutcome) -> Applied {
         unwritten: Vec::new(),
         warnings: Vec::new(),
         signing_secret_error: None,
+        task_revisions: BTreeMap::new(),
         moves: RoleMoves::default(),
         writes: 0,
     }
@@ -732,6 +733,29 @@ fn agents_that_do_not_answer_are_named_and_leave_the_resource_ready() {
         message.contains("web-1: no connection") && message.contains("network policy"),
         "{message}"
     );
+}
+
+#[test]
+fn a_workload_has_its_generation_only_when_its_agents_report_on_the_present_tasks() {
+    let mut applied = rolled_out();
+    let tasks = [("migrate".to_owned(), "r2".to_owned())].into();
+    applied.task_revisions = [("new".to_owned(), tasks)].into();
+    for (hash, revision, expected) in [
+        ("new", "r2", Some(2)),
+        ("new", "r1", None),
+        ("old", "r1", Some(2)),
+    ] {
+        let mut report = leader("web-0");
+        report.revision.hash = hash.into();
+        report.startups.push(agent_status::StartupStatus {
+            name: "migrate".into(),
+            revision: revision.into(),
+            ..warm()
+        });
+        let status = status_of(&json!({}), &observed(vec![report]), &applied);
+        let generation = status.workloads[0].observed_generation;
+        assert_eq!(generation, expected, "{hash} {revision}");
+    }
 }
 
 #[test]

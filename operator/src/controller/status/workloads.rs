@@ -11,6 +11,7 @@ use cabloy_plan::ClusterRef;
 use cabloy_plan::{LiveWorkload, ObservedState, WorkloadNotice, WorkloadRef, refusal_hint};
 use jiff::{SignedDuration, Timestamp};
 
+use super::agents;
 use crate::controller::apply::{Applied, WorkloadOutcome};
 use cabloy_diagnosis::finding::Finding;
 
@@ -326,6 +327,7 @@ pub(super) fn statuses(applied: &Applied, observed: &ObservedState) -> Vec<Workl
         .iter()
         .map(|(reference, outcome)| {
             let mut entry = status(reference, outcome);
+            entry.observed_generation = described_generation(reference, outcome, applied, observed);
             entry.ready_without_agent = ready_without_agent(reference, observed);
             if matches!(outcome, WorkloadOutcome::NotApplied(_)) {
                 entry.boot = boot_in_use(reference, observed);
@@ -356,6 +358,29 @@ fn boot_in_use(reference: &WorkloadRef, observed: &ObservedState) -> Option<Stri
             .iter()
             .find_map(|pod| pod.boot_config_map.clone())
     })
+}
+
+/// Returns the generation of a workload, unless the status may still describe its pods or tasks of before.
+fn described_generation(
+    reference: &WorkloadRef,
+    outcome: &WorkloadOutcome,
+    applied: &Applied,
+    observed: &ObservedState,
+) -> Option<i64> {
+    let WorkloadOutcome::Applied { live, .. } = outcome else {
+        return observed.live(reference).map(LiveWorkload::generation);
+    };
+    // An edit of a task need not restart pods, and takes a moment to reach their agents.
+    let have_present_tasks = agents::answers(observed).all(|(_, agent)| {
+        let tasks = applied.task_revisions.get(&agent.revision.hash);
+        tasks.into_iter().flatten().all(|(name, revision)| {
+            agent
+                .startups
+                .iter()
+                .any(|task| task.name == *name && task.revision == *revision)
+        })
+    });
+    (have_present_tasks && observed.has_present_revision(live)).then(|| live.generation())
 }
 
 fn ready_without_agent(reference: &WorkloadRef, observed: &ObservedState) -> Option<i32> {

@@ -70,6 +70,7 @@ fn a_task_without_retry_keeps_trying_only_while_no_pod_is_ready() {
             status.message.contains("tries again every 30 s"),
             expected == Candidacy::NeedsLease
         );
+        assert_eq!(status.until.is_some(), expected == Candidacy::NeedsLease);
     }
 }
 
