@@ -285,7 +285,7 @@ impl AppClient {
                     let message = user_headers::without_secrets(&outcome.message, &configured);
                     let outcome = Outcome {
                         message,
-                        output,
+                        output: output.map(Box::new),
                         ..outcome
                     };
                     return Some(CallResult {

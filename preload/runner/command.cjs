@@ -20,7 +20,7 @@ const OUTPUT_MS = 500;
  * @typedef {{command: number, app: number, files: number, limit: number}} Shortage Bytes in use at the kill.
  */
 
-/** @typedef {{line: string, earlierLines?: string[]}} Quote The last lines of the output. */
+/** @typedef {{line: string, earlierLines?: string[], log?: string}} Quote The last lines of the output. */
 
 /**
  * @typedef {(Quote & ({end: 'exited', code: number} | {end: 'killed', signal: string, memory?: Shortage}
@@ -75,6 +75,7 @@ class Command {
     const lines = output.lastLines();
     /** @type {Quote} */
     const quote = { line: lines.pop() || '', earlierLines: lines.length > 0 ? lines : undefined };
+    if (cause || code !== 0) quote.log = output.logTail() || undefined;
     // A command that handles SIGTERM may exit with 0, although its work is not done.
     if (cause) return { end: 'stopped', cause, ...quote };
     if (code === null) return { end: 'killed', signal: String(signal), memory, ...quote };

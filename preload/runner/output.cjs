@@ -20,6 +20,11 @@ const MAX_TAIL = 32 * 1024;
 const QUOTED_LINES = 3;
 const MAX_QUOTED_CHARACTERS = 2000;
 
+/** Limits of the lines that the history keeps. With the quoted lines, they fit into one message to the agent. */
+const LOG_LINES = 50;
+const MAX_LOG_LINE = 500;
+const MAX_LOG = 4096;
+
 /** What Node.js prints around an error. */
 const STACK = [
   // The place of the error, its source, and carets.
@@ -53,6 +58,19 @@ function lastLines(output) {
       // The conversion replaces half a surrogate pair, which the agent would refuse.
       .map(line => Buffer.from(line.trim().slice(0, MAX_QUOTED_CHARACTERS)).toString())
   );
+}
+
+/** @type {(output: string) => string} Returns the last lines with their stacks. */
+function logTail(output) {
+  const lines = output
+    .replace(COLOURS, '')
+    .trimEnd()
+    .split(/\r\n|[\r\n]/)
+    .slice(-LOG_LINES)
+    .map(line => line.slice(0, MAX_LOG_LINE));
+  while (lines.join('\n').length > MAX_LOG) lines.shift();
+  // The conversion replaces half a surrogate pair, which the agent would refuse.
+  return Buffer.from(lines.join('\n')).toString();
 }
 
 /** @type {(bytes: Buffer) => number} Returns the length of the next write, or 0 if its line has not ended yet. */
@@ -157,7 +175,12 @@ class Output {
   lastLines() {
     return lastLines(Buffer.concat(this.tail).toString());
   }
+
+  logTail() {
+    return logTail(Buffer.concat(this.tail).toString());
+  }
 }
 
 exports.Output = Output;
 exports.lastLines = lastLines;
+exports.logTail = logTail;

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import container from '../../preload/runner/container.cjs';
 import { missingVariables } from '../../preload/runner/environment.cjs';
 import { slotsFor } from '../../preload/runner/memory.cjs';
-import { lastLines } from '../../preload/runner/output.cjs';
+import { lastLines, logTail } from '../../preload/runner/output.cjs';
 
 const RUNNER = new URL('../../preload/runner/runner.cjs', import.meta.url).pathname;
 const GRACE_MS = 10000;
@@ -111,7 +111,7 @@ describe('the runner', { concurrency: true, skip: process.platform !== 'linux' &
 
   test('names an exit code, a signal and a misspelt program', async context => {
     const pod = await start(context, { fails: ['sh', '-c', 'echo no ink >&2; exit 3'], dies: ['sh', '-c', 'kill -9 $$'], typo: ['knexx'] });
-    assert.deepEqual(await pod.run({ command: 'fails' }), { end: 'exited', code: 3, line: 'no ink' });
+    assert.deepEqual(await pod.run({ command: 'fails' }), { end: 'exited', code: 3, line: 'no ink', log: 'no ink' });
     assert.deepEqual(await pod.run({ command: 'dies' }), { end: 'killed', signal: 'SIGKILL', line: '' });
     assert.deepEqual(await pod.run({ command: 'typo' }), { end: 'cannotStart', error: 'spawn knexx ENOENT', notFound: true });
   });
@@ -357,4 +357,11 @@ test('only the first process of the container and its descendants are held', () 
   for (const [pid, all, main] of [[1, own, 1], [9, own, 1], [21, own, undefined], [9, shared, 7], [20, shared, undefined]]) {
     assert.equal(container.mainAncestor(pid, all, other => all === own || other > 5), main, String(pid));
   }
+});
+
+test('the log of a failure has the last 50 lines with their stacks, within a fixed size', () => {
+  const numbers = Array.from({ length: 60 }, (_, number) => `    at ${number}`);
+  assert.equal(logTail(`${numbers.join('\n')}\n`), numbers.slice(10).join('\n'));
+  const long = logTail(`${`${'x'.repeat(9000)}\n`.repeat(60)}\x1b[31mno ink\x1b[0m\n`);
+  assert(long.length <= 4096 && long.endsWith('x\nno ink'), long);
 });

@@ -124,6 +124,7 @@ pub(crate) fn outcome_now(kind: OutcomeKind, reason: &str, message: impl Into<Me
         retry_after_ms: None,
         at: Timestamp::now(),
         output: None,
+        log: None,
     }
 }
 

@@ -146,6 +146,7 @@ pub fn interpret_response(
             retry_after_ms,
             at: now,
             output: None,
+            log: None,
         }
     };
     let explained = |kind, reason, message: Message| {

@@ -186,11 +186,13 @@ impl Driver {
         } = call
         {
             let output = outcome.output.take();
+            let log = outcome.log.take();
             let message = Message::Ended {
                 id,
                 nonce,
                 outcome,
                 output,
+                log,
                 stale,
             };
             self.send(self.delegate.to_leader(message));

@@ -148,6 +148,13 @@ async fn a_pod_says_that_it_has_no_runner_and_then_reports_the_last_line() {
     let problems = agent.until("a run", has_failed).await.problems;
     let reasons: Vec<_> = problems.iter().map(|problem| problem.reason).collect();
     assert_eq!(reasons, [ProblemKind::TickFailed]);
+
+    until("the last lines in the history", SOON, async || {
+        let (_, history) = agent.get("/history/report").await;
+        let has_lines = history.contains(r#""log":"no ink""#);
+        has_lines.then_some(()).ok_or(history)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

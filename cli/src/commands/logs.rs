@@ -102,9 +102,7 @@ pub async fn run(args: LogsArgs) -> Result<(), Failure> {
             return Err(anyhow!("this tick was missed, so the app has no log of it").into());
         }
         printer.remark(&headline(&args.name, row, &printer.zone));
-        printer
-            .print(&cluster, &app.name, &Excerpt::of_row(row))
-            .await?;
+        printer.print_run(&cluster, &app.name, row).await?;
     }
     printer.finish(&app)
 }

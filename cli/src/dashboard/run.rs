@@ -67,8 +67,12 @@ impl Log {
         }
     }
 
-    /// Says what is missing, after the last entry.
-    pub fn finish(&mut self, w: &Words, app: &App, coverage: Coverage) {
+    /// Says what is missing, after the last entry. Adds the lines that the history has kept in their place.
+    pub fn finish(&mut self, w: &Words, app: &App, row: &Row, coverage: Coverage) {
+        if let Some(kept) = coverage.kept_lines(row, !self.lines.is_empty()) {
+            self.remarks.push(w.kept_log.to_owned());
+            self.lines.extend(kept.lines().map(str::to_owned));
+        }
         if self.omitted > 0 {
             self.remarks.push(fill(w.earlier_lines, &[&self.omitted]));
         } else if self.lines.is_empty() {
@@ -177,6 +181,22 @@ mod tests {
     use crate::fixtures::{history, state, zone};
 
     #[test]
+    fn the_kept_lines_of_a_command_show_only_if_kubernetes_has_lost_its_log() {
+        let mut row = history().rows.remove(0);
+        row.log = Some("no ink".to_owned());
+        for (served, coverage, expected) in [
+            (None, Coverage::Missing, "no ink"),
+            (None, Coverage::Uncertain, "no ink"),
+            (Some("whole"), Coverage::Complete, "whole"),
+        ] {
+            let mut log = Log::default();
+            log.lines.extend(served.map(str::to_owned));
+            log.finish(page().w, &state(&json!({})), &row, coverage);
+            assert_eq!(log.lines, [expected]);
+        }
+    }
+
+    #[test]
     fn a_run_shows_its_release_the_end_of_its_log_and_repeats_its_own_tick() {
         let mut app = state(&json!({}));
         app.changes = serde_json::from_value(json!([
@@ -197,7 +217,7 @@ mod tests {
                 &TimeZone::UTC,
             );
         }
-        log.finish(page().w, &app, Coverage::Complete);
+        log.finish(page().w, &app, row, Coverage::Complete);
         let page = Page {
             title: "nightly-report".to_owned(),
             ..page()

@@ -392,7 +392,7 @@ impl Source {
         let mut cursors = Cursors::new();
         let read = cluster.logs(&app.name, &excerpt, &mut cursors, &mut take);
         match tokio::time::timeout(LONG_TIMEOUT, read).await {
-            Ok(Ok(coverage)) => log.finish(w, app, coverage),
+            Ok(Ok(coverage)) => log.finish(w, app, row, coverage),
             Ok(Err(failure)) => log.remarks.push(failure.to_string()),
             Err(_) => log.remarks.push(w.log_too_long.to_owned()),
         }

@@ -1,7 +1,8 @@
 //! Finds the pod, the containers and the period that have the log of a run. This module does no I/O.
 //!
-//! We store no logs. Kubernetes keeps those of a pod's current container and of the one before, with a time on each
-//! line. The history has the pod and the time of a run, and that is enough to find its lines.
+//! Kubernetes keeps the logs of a pod's current container and of the one before, with a time on each line. The history
+//! has the pod and the time of a run, and that is enough to find its lines. It stores only the last lines of a failed
+//! command.
 
 use cabloy_diagnosis::texts::Texts;
 use cabloy_model::enums::Framework;
@@ -53,6 +54,12 @@ pub enum Coverage {
 }
 
 impl Coverage {
+    /// Returns the lines that the history has of a run, if those from Kubernetes cannot replace them.
+    pub fn kept_lines(self, row: &Row, has_lines: bool) -> Option<&str> {
+        let is_needed = self == Self::Missing || !has_lines;
+        row.log.as_deref().filter(|_| is_needed)
+    }
+
     /// Returns what to say about an excerpt without lines. Only a complete log proves silence.
     pub fn explain_no_lines(self, framework: Framework, texts: &Texts) -> Vec<&'static str> {
         let mut remarks = Vec::new();

@@ -369,6 +369,8 @@ texts! {
         "应用的日志在启动它的终端里。";
     log_of_all_pods: "the pod of this run is not known, so these are the lines of all pods",
         "不知道这次执行在哪个 Pod，因此列出所有 Pod 的日志";
+    kept_log: "The history has kept the last lines of the command.",
+        "执行历史保留了这条命令的最后几行输出。";
     empty_log: "The app wrote no line to its output during this run.", "这次执行期间应用没有输出日志。";
     logs_to_files: "CabloyJS 4 logs only to files, unless logger.disableConsoleAfterReady is \
                     false.",

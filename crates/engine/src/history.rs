@@ -32,7 +32,10 @@ pub(crate) fn with_attempt(row: Row, run: &Run) -> Row {
         pod: run.origin().map(|(_, pod)| pod.to_owned()),
         output: run
             .outcome()
-            .and_then(|outcome| outcome.output.as_deref().map(str::to_owned)),
+            .and_then(|outcome| outcome.output.as_ref().map(ToString::to_string)),
+        log: run
+            .outcome()
+            .and_then(|outcome| outcome.log.as_ref().map(ToString::to_string)),
         ..row
     }
 }

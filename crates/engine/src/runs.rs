@@ -36,7 +36,7 @@ use crate::silent_runs::{self, HeartbeatMonitor};
 
 pub use crate::time::{elapsed, saturating_add, truncate_to_ms};
 use missing_route::Routing;
-pub use outcome::{Outcome, OutcomeKind, Output};
+pub use outcome::{LogTail, Outcome, OutcomeKind, Output};
 pub use retry::{NextStep, Policy};
 pub use rounds::Round;
 pub(crate) use stops::Stop;
@@ -682,6 +682,7 @@ fn outcome(result: &RunResult) -> Outcome {
         retry_after_ms: None,
         at: Timestamp::UNIX_EPOCH,
         output: None,
+        log: None,
     })
 }
 

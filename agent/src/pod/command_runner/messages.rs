@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use cabloy_engine::runs::{
-    COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, Outcome, OutcomeKind, UNREADABLE_RESULT,
+    COMMAND_OUT_OF_MEMORY, COMMAND_TIMED_OUT, LogTail, Outcome, OutcomeKind, UNREADABLE_RESULT,
     missing_route::NOT_IN_THIS_VERSION,
 };
 use cabloy_model::files::agent_config::commands::CommandsFile;
 use cabloy_model::message::Message;
+use cabloy_model::reports::history::MAX_LOG;
 use cabloy_model::syntax::foreign_text::ForeignText;
 use cabloy_model::task_id::TaskId;
 use jiff::Timestamp;
@@ -182,9 +183,23 @@ pub(super) struct LastLines {
     #[serde(default)]
     earlier_lines: Vec<String>,
     line: String,
+    /// The last 50 lines as they were written, with stacks. Empty after a success.
+    #[serde(default)]
+    log: String,
 }
 
 impl LastLines {
+    /// Returns the last whole lines of the log that fit into a row of the history.
+    fn log_tail(&self) -> Option<Box<LogTail>> {
+        // Hiding a password can make a line longer, so the filter comes first.
+        let filtered = ForeignText::<{ 4 * MAX_LOG }>::new(&self.log);
+        let mut tail: &str = &filtered;
+        while tail.len() > MAX_LOG {
+            tail = tail.split_once('\n')?.1;
+        }
+        (!tail.is_empty()).then(|| Box::new(LogTail::new(tail)))
+    }
+
     /// Returns `how` and the lines. Any of them may have the cause, so a long one leaves room for the later ones.
     fn after(&self, how: &str) -> Message {
         if self.line.is_empty() {
@@ -209,6 +224,19 @@ impl LastLines {
 
 impl Ending {
     pub(super) fn outcome(self, call: &Call) -> Outcome {
+        let log = match &self {
+            Self::Exited { output, .. }
+            | Self::Killed { output, .. }
+            | Self::Stopped { output, .. } => output.log_tail(),
+            _ => None,
+        };
+        Outcome {
+            log,
+            ..self.outcome_without_log(call)
+        }
+    }
+
+    fn outcome_without_log(self, call: &Call) -> Outcome {
         let failed = |reason, message: Message| outcome_now(OutcomeKind::Failed, reason, message);
         let deferred = |reason, why: &str| Outcome {
             retry_after_ms: Some(DEFERRED_MS),
@@ -219,7 +247,7 @@ impl Ending {
                 code: 0,
                 output: LastLines { line, .. },
             } => Outcome {
-                output: (call.keeps_output && !line.is_empty()).then(|| line.into()),
+                output: (call.keeps_output && !line.is_empty()).then(|| Box::new(line.into())),
                 ..outcome_now(OutcomeKind::Done, "", "")
             },
             Self::Exited { code, output } => {
@@ -282,6 +310,7 @@ mod tests {
         let output = LastLines {
             earlier_lines: vec![url, "x".repeat(2_000)],
             line: "no ink".to_owned(),
+            log: String::new(),
         };
         let message = output.after("exit code 1");
         assert!(
@@ -294,6 +323,23 @@ mod tests {
                 && message.chars().count() < 500,
             "{message:?}"
         );
+    }
+
+    #[test]
+    fn the_kept_log_has_whole_last_lines_within_its_size_and_no_password() {
+        let long = format!("{}\n", "库".repeat(100)).repeat(40);
+        let output = LastLines {
+            log: format!("{long}postgres://shop:secret@db/shop\n    at run"),
+            ..LastLines::default()
+        };
+        let tail = output.log_tail().unwrap();
+        assert!(tail.len() <= MAX_LOG && tail.len() > MAX_LOG - 301);
+        assert!(tail.starts_with(&"库".repeat(100)), "{tail}");
+        assert!(
+            tail.ends_with("postgres://***@db/shop\n    at run"),
+            "{tail}"
+        );
+        assert_eq!(LastLines::default().log_tail(), None);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use cabloy_diagnosis::texts::EN;
+use cabloy_model::reports::history::Row;
 use jiff::tz::TimeZone;
 
 use crate::cluster::Cluster;
@@ -75,6 +76,25 @@ impl Printer {
             terminal::print_plain(&line);
         }
         self.coverage = self.coverage.max(coverage?);
+        Ok(())
+    }
+
+    /// Prints the lines of a finished run. If Kubernetes has lost them, it prints those that the history has kept.
+    pub async fn print_run(
+        &mut self,
+        cluster: &Cluster,
+        app: &str,
+        row: &Row,
+    ) -> Result<(), Failure> {
+        let tail = self.tail.unwrap_or(usize::MAX);
+        self.print(cluster, app, &Excerpt::of_row(row)).await?;
+        if let Some(kept) = self.coverage.kept_lines(row, self.has_lines) {
+            self.remark(EN.kept_log);
+            self.has_lines = true;
+            for line in kept.lines().skip(kept.lines().count().saturating_sub(tail)) {
+                terminal::print_plain(&sanitize(&line.replace('\t', "    ")));
+            }
+        }
         Ok(())
     }
 

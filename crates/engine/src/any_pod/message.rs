@@ -63,7 +63,10 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
         /// Start of the app's answer, for the history.
-        output: Option<crate::runs::Output>,
+        output: Option<Box<crate::runs::Output>>,
+        /// Last lines of a command that has failed, for the history.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        log: Option<Box<crate::runs::LogTail>>,
         /// Higher fencing token that the app has seen.
         stale: Option<u64>,
     },

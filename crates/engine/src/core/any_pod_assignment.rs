@@ -58,11 +58,17 @@ impl Core {
                 nonce,
                 outcome,
                 output,
+                log,
                 stale: _,
             } => {
                 let run = self.key_of(&id).and_then(|key| self.run_mut(&key, &id));
                 if run.is_some_and(|run| run.runs_elsewhere()) {
-                    self.on_call_finished(&id, &nonce, Some(Outcome { output, ..outcome }), now);
+                    let outcome = Outcome {
+                        output,
+                        log,
+                        ..outcome
+                    };
+                    self.on_call_finished(&id, &nonce, Some(outcome), now);
                 }
             }
             Message::Discovery { .. }

@@ -209,6 +209,7 @@ impl Term {
             retry_after_ms: None,
             at: at(self.now),
             output: None,
+            log: None,
         };
         let ResultWrite { id, result, .. } =
             ResultWrite::for_call(start.id.clone(), &start.attempt, &outcome);

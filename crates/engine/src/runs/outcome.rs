@@ -6,7 +6,7 @@ use std::time::Duration;
 use cabloy_model::finished_run::{CANCELLED, Verdict};
 use cabloy_model::message;
 use cabloy_model::message::Message;
-use cabloy_model::reports::history::MAX_OUTPUT;
+use cabloy_model::reports::history::{MAX_LOG, MAX_OUTPUT};
 use cabloy_model::retry::granted_delay_ms;
 use cabloy_model::syntax::foreign_text::ForeignText;
 use jiff::Timestamp;
@@ -34,7 +34,10 @@ pub struct Outcome {
     pub at: Timestamp,
     /// Start of the app's answer, for the history. The ledger does not store it.
     #[serde(skip)]
-    pub output: Option<Output>,
+    pub output: Option<Box<Output>>,
+    /// Last lines of a command that has failed, for the history. The ledger does not store them.
+    #[serde(skip)]
+    pub log: Option<Box<LogTail>>,
 }
 
 /// Maximum length of a message, in characters.
@@ -47,6 +50,9 @@ fn filtered_message<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Messag
 
 /// Start of an answer of the app.
 pub type Output = ForeignText<MAX_OUTPUT>;
+
+/// Last lines of a command.
+pub type LogTail = ForeignText<MAX_LOG>;
 
 /// Kind of an attempt's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,6 +116,7 @@ impl Outcome {
             retry_after_ms: None,
             at,
             output: None,
+            log: None,
         }
     }
 
@@ -147,6 +154,7 @@ impl Outcome {
             retry_after_ms: None,
             at,
             output: None,
+            log: None,
         }
     }
 }

@@ -37,6 +37,7 @@ fn outcome(kind: OutcomeKind, ms: i64) -> Outcome {
         retry_after_ms: None,
         at: at(ms),
         output: None,
+        log: None,
     }
 }
 

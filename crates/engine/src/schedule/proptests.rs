@@ -267,6 +267,7 @@ impl World {
             retry_after_ms: None,
             at: at(self.now),
             output: None,
+            log: None,
         };
         let Some(record) = self.records.get_mut(run_key) else {
             return;

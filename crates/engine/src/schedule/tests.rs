@@ -102,6 +102,7 @@ fn outcome(now: i64, kind: OutcomeKind) -> Outcome {
         retry_after_ms: None,
         at: at(now),
         output: None,
+        log: None,
     }
 }
 

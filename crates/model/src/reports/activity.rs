@@ -99,9 +99,10 @@ impl Activity {
             if row.result.is_failure() || !query.only_failed {
                 self.rows.push(NamedRow {
                     name: name.to_owned(),
-                    // Outputs would make up most of the answer. The history of the schedule has them.
+                    // Outputs and logs would make up most of the answer. The history of the schedule has them.
                     row: Row {
                         output: None,
+                        log: None,
                         ..row
                     },
                 });

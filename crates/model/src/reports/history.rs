@@ -15,6 +15,9 @@ use crate::reports::agent_status::MissedTicks;
 /// Maximum size of the output of a run, in bytes.
 pub const MAX_OUTPUT: usize = 1024;
 
+/// Maximum size of the last lines of a failed command, in bytes. An agent reads up to 1,000 rows at once.
+pub const MAX_LOG: usize = 4096;
+
 /// Response of `/history/<name>`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -65,6 +68,8 @@ pub struct Row {
     pub message: Message,
     /// Start of the app's answer, if `history.output` is set.
     pub output: Option<String>,
+    /// Last lines of a command that has failed. A rollback deletes its pod, and so its log.
+    pub log: Option<String>,
 }
 
 impl Row {
@@ -88,6 +93,7 @@ impl Row {
             reason: String::new(),
             message: Message::default(),
             output: None,
+            log: None,
         }
     }
 

@@ -181,6 +181,7 @@ impl Redact for Row {
     fn redact(&mut self) {
         self.message.redact();
         self.output.redact();
+        self.log.redact();
     }
 }
 

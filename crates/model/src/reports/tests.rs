@@ -89,3 +89,13 @@ fn a_request_with_an_unknown_action_is_skipped_and_the_others_stay() {
     let state: OperatorState = read(json!({"finishedRetries": both}));
     assert_eq!(json!(state.job_receipts), known);
 }
+
+#[test]
+fn the_last_lines_of_a_command_are_private() {
+    use super::redaction::Redact as _;
+
+    let row = json!({"end": "2026-12-14T00:00:00Z", "attempts": 1, "result": "Failed", "log": "a"});
+    let mut row: super::history::Row = serde_json::from_value(row).unwrap();
+    row.redact();
+    assert_eq!(row.log.as_deref(), Some(crate::agent_token::LEFT_OUT));
+}

@@ -54,6 +54,14 @@ fn a_delegate_may_start_within_five_seconds_of_the_claim_minus_the_drift_of_cloc
 }
 
 #[test]
+fn the_last_lines_of_a_failed_command_of_a_delegate_reach_the_history() {
+    let mut term = on_workers();
+    term.report(RUN, OutcomeKind::Rejected, "CommandFailed");
+    let rows = term.core.take_rows();
+    assert_eq!(rows[0].1.log.as_deref(), Some("no ink"));
+}
+
+#[test]
 fn the_result_of_a_delegate_counts_once_and_names_its_pod() {
     let mut term = on_workers();
     term.now += 300;

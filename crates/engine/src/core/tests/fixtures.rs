@@ -101,7 +101,8 @@ impl Term {
                 message: "m".into(),
                 ..Outcome::not_started(at(self.now))
             },
-            output: Some("42 rows".into()),
+            output: Some(Box::new("42 rows".into())),
+            log: (kind != OutcomeKind::Done).then(|| Box::new("no ink".into())),
             stale: None,
         })));
         self.take();

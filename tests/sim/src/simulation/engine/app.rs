@@ -272,6 +272,7 @@ pub(super) fn outcome(kind: OutcomeKind, at: jiff::Timestamp) -> Outcome {
             retry_after_ms: None,
             at,
             output: None,
+            log: None,
         },
     }
 }

@@ -218,6 +218,7 @@ impl Simulation {
             nonce,
             outcome,
             output: None,
+            log: None,
             stale: None,
         };
         if let Some(envelope) = self.hosts[pod].delegate.to_leader(message) {
