@@ -91,6 +91,12 @@ impl FileObjects {
         self.find(kind, name).is_some()
     }
 
+    /// Returns an object as JSON.
+    pub fn json(&self, kind: &str, name: &str) -> Option<serde_json::Value> {
+        // Keys are texts, and numbers are finite.
+        serde_json::to_value(&**self.find(kind, name)?).ok()
+    }
+
     pub fn has_secret_key(&self, name: &str, key: &str) -> bool {
         self.find("Secret", name).is_some_and(|secret| {
             ["data", "stringData"]

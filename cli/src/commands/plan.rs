@@ -4,6 +4,7 @@
 
 mod admission;
 mod effects;
+mod file_workloads;
 mod image_flags;
 mod missing_secret;
 mod moves;
@@ -41,7 +42,7 @@ const REFUSED: &str = "the API server refuses the file";
 /// Options of `cabloy plan`.
 #[derive(Debug, Args)]
 pub struct PlanArgs {
-    /// File with the app's resource. `-` is the standard input
+    /// File with the app's resource, and optionally its workloads. `-` is the standard input
     #[arg(required_unless_present = "filename")]
     file: Option<PathBuf>,
     /// The same file, as kubectl takes it
@@ -201,9 +202,13 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
         .as_ref()
         .and_then(|live| validated(live, input.now).ok());
     let planned = input.validate(&resource)?;
-    let (observed, settings) = observe_once(&cluster.client, &resource)
+    let (mut observed, settings) = observe_once(&cluster.client, &resource)
         .await
         .map_err(|error| Failure::Cluster(error.to_string()))?;
+    let in_file = input
+        .manifest
+        .objects_in(&cluster.namespace, &default_namespace);
+    let deploys = file_workloads::lay_over(&cluster, &planned, &in_file, &mut observed).await;
 
     let (prepared, mut report) = input.evaluate(before.as_ref(), &planned, &observed, &settings)?;
     let rows = &mut report.rows;
@@ -220,11 +225,15 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
     rows.extend(
         image_flags::warnings(&args.cluster, &cluster.namespace, &observed, &prepared).await,
     );
-    workloads::check(&cluster, &planned, &observed, &prepared, &mut report).await;
-    let in_file = input
-        .manifest
-        .objects_in(&cluster.namespace, &default_namespace);
-    workloads::account_for_file(&planned, &in_file, &mut report);
+    workloads::check(
+        &cluster,
+        &planned,
+        &observed,
+        &prepared,
+        deploys,
+        &mut report,
+    )
+    .await;
     let api = Api::namespaced(cluster.client.clone(), &cluster.namespace);
     secrets::check(&api, &planned, &in_file, &mut report).await;
 
@@ -259,8 +268,10 @@ fn show(
                 args.cluster.kubectl_options(),
                 terminal::quoted(&args.path().to_string_lossy())
             );
+            // What comes through a pipe belongs to another tool, such as Helm, which must apply it.
+            let apply = (args.path() != Path::new("-")).then_some(apply.as_str());
             let headline = headline(name, cluster);
-            terminal::print(&format!("{headline}\n{}", report.render(&apply)));
+            terminal::print(&format!("{headline}\n{}", report.render(apply)));
             Ok(())
         }
     }

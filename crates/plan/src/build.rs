@@ -4,6 +4,7 @@
 //! [`files`] renders the `ConfigMaps`, [`injection`] the fields of a workload, and [`startups`] decides when a startup
 //! task runs again.
 
+mod deploy_forecast;
 pub(crate) mod files;
 mod injection;
 mod notices;
@@ -27,6 +28,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, ResourceRequirements};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde_json::Value;
 
+pub use deploy_forecast::{Deploy, Overlay, assume_deploy};
 pub use files::{
     app_port::{UndeclaredPort, undeclared_ports},
     boot_config_map::BootConfig,

@@ -41,10 +41,10 @@ mod workload;
 mod workload_revisions;
 
 pub use build::{
-    Blocked, BuildError, ChangedImage, DueStartup, Prepared, Settings, UndeclaredPort,
-    WorkloadNotice, WorkloadPlan, agent_update_advice, build, build_requests, build_withdrawal,
-    changed_images, check_named_keys, due_startups, is_quota_used_up, labels, refusal_hint,
-    undeclared_ports,
+    Blocked, BuildError, ChangedImage, Deploy, DueStartup, Overlay, Prepared, Settings,
+    UndeclaredPort, WorkloadNotice, WorkloadPlan, agent_update_advice, assume_deploy, build,
+    build_requests, build_withdrawal, changed_images, check_named_keys, due_startups,
+    is_quota_used_up, labels, refusal_hint, undeclared_ports,
 };
 pub use code_images::code_fields;
 pub use config_maps::ConfigMaps;

@@ -246,7 +246,7 @@ impl Answer {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plan_names_all_that_a_first_apply_does_and_advises_it_only_without_errors() {
+async fn a_plan_names_all_that_a_first_apply_does_and_all_its_errors() {
     let stage = Stage::set("first-plan").await;
     let spec = |port: u16| {
         let password = json!({ "name": "redis", "key": "password" });
@@ -274,7 +274,7 @@ async fn a_plan_names_all_that_a_first_apply_does_and_advises_it_only_without_er
     plan.assert_row("Startup tasks migrate runs");
     plan.assert_row("Containers Deployment web gets container cabloy-agent");
     plan.assert_row("Pods Deployment web 1 pod restarts");
-    plan.assert_row("Nothing was changed. To apply it: kubectl apply");
+    plan.assert_row("Nothing was changed. The plan has found no error.");
     assert!(!plan.text.contains("Warnings"), "{plan:#?}");
 
     stage.apply(&spec(3000)).await;
@@ -315,4 +315,64 @@ async fn a_pipeline_waits_for_the_present_deploy_and_fails_with_the_cause() {
     make_ready(stage.cluster, &stage.namespace).await;
     let ready = wait("2m").await;
     assert_eq!(ready.code, Some(0), "{ready:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_evaluates_the_workloads_of_a_chart_and_its_advice_ends_each_error() {
+    let stage = Stage::set("chart-plan").await;
+    let resource = |pause: &str| {
+        shop(&json!({
+            "app": { "framework": "generic", "drain": { "pause": pause } },
+            "startups": [{ "name": "migrate", "target": { "command": ["knex"] } }],
+        }))
+    };
+    let web = |failures: u32, lifecycle: &Value| {
+        let mut web = deployment("web");
+        let app = &mut web["spec"]["template"]["spec"]["containers"][0];
+        app["startupProbe"] =
+            json!({ "tcpSocket": { "port": 3000 }, "failureThreshold": failures });
+        if lifecycle.is_object() {
+            app["lifecycle"] = lifecycle.clone();
+        }
+        web
+    };
+    let plan = async |pause: &str, web: Value| {
+        let chart = json!({ "kind": "List", "items": [web, resource(pause)] });
+        stage.plan(&chart).await
+    };
+    let no_hook = Value::Null;
+    let no_error = "Nothing was changed. The plan has found no error.";
+    let too_short = "Errors Deployment web its startupProbe restarts the app";
+
+    plan("5s", web(3, &no_hook)).await.assert_row(too_short);
+    let first = plan("5s", web(200, &no_hook)).await;
+    first.assert_row("Pods Deployment web the file creates it");
+    stage.apply(&web(3, &no_hook)).await;
+    plan("5s", web(3, &no_hook)).await.assert_row(too_short);
+    let corrected = plan("5s", web(200, &no_hook)).await;
+    corrected.assert_row(no_error);
+    assert!(!corrected.text.contains("kubectl apply"), "{corrected:#?}");
+
+    stage.apply(&web(200, &no_hook)).await;
+    stage.apply(&resource("5s")).await;
+    stage.await_agent("deployment", "web").await;
+    stage.settle("shop").await;
+    let same = plan("5s", web(200, &no_hook)).await;
+    same.assert_row("Pods Deployment web no restart");
+    let hook = json!({ "preStop": { "exec": { "command": ["true"] } } });
+    for pause in ["5s", "0s"] {
+        let collision = plan(pause, web(200, &hook)).await;
+        collision.assert_row("Errors Deployment web its container app has the operator's preStop");
+    }
+
+    stage.apply(&resource("0s")).await;
+    until("the end of the operator's hook", SOON, async || {
+        let live = stage.get("deployment", "web").await;
+        live["spec"]["template"]["spec"]["containers"][0]["lifecycle"]["preStop"].is_null()
+    })
+    .await;
+    let with_hook = plan("0s", web(200, &hook)).await;
+    with_hook.assert_row("Pods Deployment web 1 pod restarts");
+    with_hook.assert_row(no_error);
+    stage.apply(&web(200, &hook)).await;
 }

@@ -169,7 +169,7 @@ mod tests {
             .push(startup_task(("migrate", DueStartup::Again)));
         golden(
             "plan.txt",
-            &report.render("kubectl apply --filename shop.yaml"),
+            &report.render(Some("kubectl apply --filename shop.yaml")),
         );
     }
 }

@@ -98,13 +98,15 @@ impl Row {
 #[derive(Debug)]
 pub(super) enum Obstacle {
     Workload(WorkloadRef, Blocked),
+    /// The file gives this container a `preStop` hook, while it has that of the operator.
+    Hook(WorkloadRef, String),
     Secret(MissingSecret),
 }
 
 impl Obstacle {
     fn name(&self) -> String {
         match self {
-            Self::Workload(reference, _) => reference.to_string(),
+            Self::Workload(reference, _) | Self::Hook(reference, _) => reference.to_string(),
             Self::Secret(missing) => format!("Secret {}", missing.name),
         }
     }
@@ -112,6 +114,11 @@ impl Obstacle {
     fn message(&self) -> String {
         match self {
             Self::Workload(_, blocked) => blocked.to_string(),
+            Self::Hook(_, container) => format!(
+                "its container {container} has the operator's preStop hook, so the API server \
+                 would refuse yours: first deploy app.drain.pause: 0s without your hook, and \
+                 then add the hook"
+            ),
             Self::Secret(missing) => missing.to_string(),
         }
     }
@@ -119,6 +126,7 @@ impl Obstacle {
     fn to_json(&self) -> Value {
         let reason = match self {
             Self::Workload(_, blocked) => blocked.kind(),
+            Self::Hook(..) => ProblemKind::WorkloadRefused,
             Self::Secret(_) => ProblemKind::MissingSecret,
         };
         json!({ "name": self.name(), "reason": reason, "message": self.message() })
@@ -149,8 +157,8 @@ impl Report {
         self.obstacles.iter().map(Obstacle::to_json).collect()
     }
 
-    /// Returns the table, and the next step. `apply` is the command that applies the file.
-    pub(super) fn render(&self, apply: &str) -> String {
+    /// Returns the table, and the next step. `apply` is the command that applies the file, if that is known.
+    pub(super) fn render(&self, apply: Option<&str>) -> String {
         let rows = self
             .sorted_rows()
             .into_iter()
@@ -176,8 +184,10 @@ impl Report {
             "Fix the errors before you apply it.".to_owned()
         } else if self.failed_check.is_some() {
             "The plan is incomplete.".to_owned()
-        } else {
+        } else if let Some(apply) = apply {
             format!("To apply it: {apply}")
+        } else {
+            "The plan has found no error.".to_owned()
         };
         let mut text = terminal::table(&lines);
         _ = writeln!(text, "Nothing was changed. {next_step}");
@@ -212,7 +222,7 @@ mod tests {
     #[test]
     fn a_blocked_workload_stands_under_errors_without_the_command_that_applies() {
         assert_eq!(
-            blocked().render("kubectl apply"),
+            blocked().render(Some("kubectl apply")),
             "\
 Redis      queue            redis:6379/0 (ConfigMap shop-redis-queue)
 Warnings   a                first

@@ -86,7 +86,7 @@ mod tests {
             &mut report,
         )
         .await;
-        report.render("kubectl apply")
+        report.render(Some("kubectl apply"))
     }
 
     #[tokio::test]

@@ -2,19 +2,18 @@
 
 use cabloy_model::{names::AGENT_CONTAINER, object_names::FIELD_MANAGER};
 use cabloy_plan::{
-    Blocked, LiveWorkload, ObservedState, Prepared, UndeclaredPort, ValidatedCluster,
+    Deploy, LiveWorkload, ObservedState, Prepared, UndeclaredPort, ValidatedCluster,
     WorkloadNotice, WorkloadPlan, WorkloadRef, undeclared_ports,
 };
 use kube::Api;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use serde_json::Value;
 
+use super::file_workloads::FileWorkloads;
 use super::report::{Obstacle, Report, Row, Section};
 use crate::cluster::Cluster;
-use crate::manifest::FileObjects;
 
-const NOT_EVALUATED: &str = "the file has this object too, and the plan has not evaluated it: a \
-                             new image restarts its pods, and runs the startup tasks";
+const NOT_CHECKED: &str = "cannot be checked";
 
 /// Returns the containers that workloads without an agent would get.
 pub(super) fn first_containers(planned: &ValidatedCluster) -> Vec<Row> {
@@ -68,9 +67,21 @@ pub(super) async fn check(
     planned: &ValidatedCluster,
     observed: &ObservedState,
     prepared: &Prepared,
+    mut in_file: FileWorkloads,
     report: &mut Report,
 ) {
+    report.obstacles.append(&mut in_file.obstacles);
     for (reference, plan) in &prepared.workloads {
+        let name = reference.to_string();
+        let deploy = match in_file.deploys.remove(reference) {
+            None => Deploy::KeepsPods,
+            Some(Ok(deploy)) => deploy,
+            Some(Err(error)) => {
+                report.failed_check = Some(error);
+                report.rows.push(Section::Pods.row(name, NOT_CHECKED));
+                continue;
+            }
+        };
         let (patch, notes) = match plan {
             WorkloadPlan::Apply { patch, notes, .. } => (patch, notes),
             WorkloadPlan::Skip(blocked) => {
@@ -79,7 +90,6 @@ pub(super) async fn check(
                 continue;
             }
         };
-        let name = reference.to_string();
         let live = observed.live(reference);
         report.rows.extend(container(planned, reference, live));
         let warnings = notes
@@ -93,7 +103,11 @@ pub(super) async fn check(
             .any(|notice| matches!(notice, WorkloadNotice::AwaitsMigration(_)));
         let has_template =
             |template| live.is_some_and(|live| live.0["spec"]["template"] == template);
-        let change = if awaits_migration {
+        let change = if deploy == Deploy::Creates {
+            "the file creates it".to_owned()
+        } else if deploy == Deploy::Restarts {
+            restarts(reference, live)
+        } else if awaits_migration {
             format!("{} after the migration", restarts(reference, live))
         } else {
             match template_after(cluster, reference, patch)
@@ -104,7 +118,7 @@ pub(super) async fn check(
                 Ok(false) => restarts(reference, live),
                 Err(error) => {
                     report.failed_check = Some(error);
-                    "cannot be checked".to_owned()
+                    NOT_CHECKED.to_owned()
                 }
             }
         };
@@ -116,35 +130,6 @@ pub(super) async fn check(
         let change = format!("{restarts} without the agent");
         let row = Section::Pods.row(reference.to_string(), change);
         report.rows.push(row);
-    }
-}
-
-/// Corrects the result of [`check`], which knows only the cluster, for the workloads in the file.
-pub(super) fn account_for_file(
-    planned: &ValidatedCluster,
-    in_file: &FileObjects,
-    report: &mut Report,
-) {
-    let references = planned
-        .workloads
-        .iter()
-        .map(|workload| &workload.reference)
-        .filter(|reference| in_file.has(reference.kind.as_str(), &reference.name));
-    for reference in references {
-        let name = reference.to_string();
-        let not_found = report.obstacles.iter().position(|obstacle| match obstacle {
-            Obstacle::Workload(workload, Blocked::WorkloadNotFound) => workload == reference,
-            Obstacle::Workload(..) | Obstacle::Secret(_) => false,
-        });
-        if let Some(index) = not_found {
-            report.obstacles.remove(index);
-            report.rows.extend(container(planned, reference, None));
-            report
-                .rows
-                .push(Section::Pods.row(name, "the file creates it"));
-        } else {
-            report.rows.push(Section::Warnings.row(name, NOT_EVALUATED));
-        }
     }
 }
 
@@ -187,52 +172,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::fixtures::{file_with, now, shop};
-    use crate::model::app::build::validated;
 
     #[test]
     fn a_dry_run_does_not_depend_on_the_version_of_the_workload() {
         let patch = json!({ "metadata": { "uid": "w", "resourceVersion": "7" } });
         let expected = json!({ "metadata": { "uid": "w" } });
         assert_eq!(for_any_version(&patch), expected);
-    }
-
-    #[test]
-    fn a_workload_in_the_file_is_no_error_if_it_is_new_and_gets_a_warning_if_it_exists() {
-        let mut resource = shop(&json!({}));
-        resource.spec.workloads = serde_json::from_value(json!([{ "name": "web" }])).unwrap();
-        let planned = validated(&resource, now()).unwrap();
-        let after = |kind: &str, mut report: Report| {
-            let in_file = file_with(&format!("kind: {kind}\nmetadata: {{name: web}}"));
-            account_for_file(&planned, &in_file, &mut report);
-            report
-        };
-        let not_found = || {
-            let web = planned.workloads[0].reference.clone();
-            Report {
-                obstacles: vec![Obstacle::Workload(web, Blocked::WorkloadNotFound)],
-                ..Report::default()
-            }
-        };
-        assert_eq!(
-            after("Deployment", not_found()).render("kubectl apply"),
-            "\
-Containers   Deployment web   gets container cabloy-agent
-Pods         Deployment web   the file creates it
-Nothing was changed. To apply it: kubectl apply
-"
-        );
-        assert_eq!(
-            after("Service", not_found()).errors_json(),
-            not_found().errors_json()
-        );
-        assert_eq!(
-            after("Deployment", Report::default()).changes_json(),
-            json!([{ "about": "Warnings", "name": "Deployment web", "change": NOT_EVALUATED }])
-        );
-        assert_eq!(
-            after("Service", Report::default()).changes_json(),
-            json!([])
-        );
     }
 }

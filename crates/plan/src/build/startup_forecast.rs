@@ -60,6 +60,12 @@ pub fn due_startups<'a>(
         settings,
     )?;
     let before = observed.agent_file.as_ref();
+    // The deploy of a workload adds a revision too.
+    let has_new_pods = prepared.restarts_pods()
+        || file
+            .revisions
+            .keys()
+            .any(|hash| before.is_some_and(|before| !before.revisions.contains_key(hash)));
 
     let mut due = Vec::new();
     for task in &validated.spec.startups {
@@ -69,7 +75,7 @@ pub fn due_startups<'a>(
             .flat_map(|before| &before.startups)
             .all(|known| known.name != name);
         let reason = if task.run == Some(StartupRun::OncePerPod) {
-            (is_new || prepared.restarts_pods()).then_some(DueStartup::InEachPod)
+            (is_new || has_new_pods).then_some(DueStartup::InEachPod)
         } else if is_new {
             Some(DueStartup::First)
         } else {
@@ -126,7 +132,11 @@ fn after_apply(observed: &ObservedState, prepared: &Prepared) -> ObservedState {
     future
 }
 
-fn next_revision(owner: &str, template: &Value, observed: &ObservedState) -> ObservedRevision {
+pub(super) fn next_revision(
+    owner: &str,
+    template: &Value,
+    observed: &ObservedState,
+) -> ObservedRevision {
     let last = observed
         .revisions
         .iter()

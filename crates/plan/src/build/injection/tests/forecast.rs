@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::build::tests::agent_file;
-use crate::build::{DueStartup, due_startups};
+use crate::build::{Deploy, DueStartup, Overlay, assume_deploy, due_startups};
 
 fn with_task(fields: &Value) -> Value {
     let mut task = json!({"name": "migrate", "target": {"command": ["knex"]}});
@@ -98,4 +98,27 @@ fn a_task_of_each_pod_is_due_if_it_is_new_or_pods_restart() {
     assert_eq!(world.due(&task), None);
     assert_eq!(world.due(&with_restart(task.clone())), in_each_pod);
     assert_eq!(World::with_app(&json!({})).due(&task), in_each_pod);
+}
+
+#[test]
+fn the_workload_in_a_file_decides_about_the_restart_the_task_and_the_hook() {
+    let spec = with_task(&json!({}));
+    let hook = json!({"preStop": {"exec": {"command": ["true"]}}});
+    let again = Some(DueStartup::Again);
+    for (field, value, expected, due, collides) in [
+        ("image", json!("shop:1"), Deploy::KeepsPods, None, false),
+        ("image", json!("shop:2"), Deploy::Restarts, again, false),
+        ("args", json!(["--fast"]), Deploy::Restarts, None, false),
+        ("lifecycle", hook, Deploy::Restarts, None, true),
+    ] {
+        let mut world = World::deployed("shop:1", &spec).finish_tasks();
+        let mut written = World::with_app(&json!({"image": "shop:1"})).live.0;
+        written["spec"]["template"]["spec"]["containers"][0][field] = value;
+        let overlay = Overlay::new(&written, &world.live, &world.observed);
+        assert_eq!(overlay.colliding_hook.is_some(), collides, "{field}");
+
+        let reference = sound(&spec).workloads[0].reference.clone();
+        let deploy = assume_deploy(&mut world.observed, &reference, &written, overlay.template);
+        assert_eq!((deploy, world.due(&spec)), (expected, due), "{field}");
+    }
 }
