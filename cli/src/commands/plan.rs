@@ -6,6 +6,7 @@ mod admission;
 mod effects;
 mod file_workloads;
 mod image_flags;
+mod missing_node;
 mod missing_secret;
 mod moves;
 mod report;
@@ -225,6 +226,9 @@ async fn plan_in_cluster(args: &PlanArgs, input: &Input<'_>) -> Result<(), Failu
     rows.extend(
         image_flags::warnings(&args.cluster, &cluster.namespace, &observed, &prepared).await,
     );
+    let missing_node =
+        missing_node::warnings(&args.cluster, &cluster, &planned, &observed, &prepared);
+    rows.extend(Box::pin(missing_node).await);
     workloads::check(
         &cluster,
         &planned,

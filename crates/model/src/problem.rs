@@ -629,7 +629,8 @@ problems! {
         /// A pod has no command runner, which starts commands in the app's container. So the pod cannot run a
         /// startup task, and its app may start before a migration.
         ///
-        /// If an entrypoint sets `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
+        /// An image without Node.js can run no commands, so give its tasks an `http` target. If an entrypoint sets
+        /// `NODE_OPTIONS`, let it keep the present value. Otherwise fix the error in the message.
         /// See `docs/reference/calls.md#user-and-variables`.
         NoRunner: Warning, Pods, Agent, WorkAtRisk, None, [Blocks, LikelyCause];
         /// A Secret in `envFrom` sets flags in `NODE_OPTIONS`, and the app runs without them. The operator needs that

@@ -19,8 +19,8 @@ use crate::app::{CONNECTION_BROKE, Call, not_started, outcome_now};
 /// Reason of an attempt in a pod that cannot run its command.
 pub(super) const NO_RUNNER: &str = "NoRunner";
 
-pub(super) const HOW_TO_GET_A_RUNNER: &str = "the pod has no runner of commands: the app must be a \
-    Node.js process that keeps the variable NODE_OPTIONS";
+pub(super) const HOW_TO_GET_A_RUNNER: &str = "the pod has no runner of commands: the image has no \
+    Node.js, or the app is no Node.js process that keeps the variable NODE_OPTIONS";
 
 /// Delay before the next attempt if the runner has deferred one. It may wait for a restart of the container.
 const DEFERRED_MS: u64 = 5_000;

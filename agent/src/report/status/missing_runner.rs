@@ -21,6 +21,8 @@ const REPLACEMENT_TIME: Duration = Duration::from_secs(15);
 pub(super) const KEEP_THE_VARIABLE: &str = "if an entrypoint sets NODE_OPTIONS, let it keep the \
     present value, as in NODE_OPTIONS=\"$NODE_OPTIONS --max-old-space-size=512\"";
 
+const NO_NODE: &str = "if the image has no Node.js, it can run no commands, so use an http target";
+
 /// Adds the lack of the runner to a status, in place of its symptoms.
 pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut AgentStatus) {
     let is_command = |name: &str| {
@@ -51,7 +53,7 @@ pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut Agen
     } else if status.app.healthy {
         format!(
             "the app has started without waiting for {id}, and cannot run it, because no Node.js \
-             process has loaded the operator's NODE_OPTIONS: {KEEP_THE_VARIABLE}"
+             process has loaded the operator's NODE_OPTIONS: {NO_NODE}; {KEEP_THE_VARIABLE}"
         )
     } else {
         // The container may not have started yet, or may crash. The operator adds what Kubernetes knows of that.
@@ -59,7 +61,7 @@ pub(super) fn report(runner: &MissingRunner, file: &AgentFile, status: &mut Agen
             if is_unfinished && problem.reason == ProblemKind::AppUnhealthy {
                 problem.message = message!(
                     "no runner of commands has connected, so this pod cannot run {id}, and an app \
-                     that has started does not wait for it: {KEEP_THE_VARIABLE}"
+                     that has started does not wait for it: {NO_NODE}; {KEEP_THE_VARIABLE}"
                 );
             }
         }
@@ -127,6 +129,10 @@ mod tests {
             let problems = problems(seconds, error, is_healthy, state);
             assert!(problems.starts_with(start), "{problems}");
             assert_eq!(problems.lines().count(), 1, "{problems}");
+        }
+        for is_healthy in [true, false] {
+            let problems = problems(15, None, is_healthy, "Pending");
+            assert!(problems.contains("the image has no Node.js"), "{problems}");
         }
     }
 }

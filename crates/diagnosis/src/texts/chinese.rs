@@ -237,7 +237,7 @@ pub(super) fn advice(kind: ProblemKind) -> &'static str {
         }
         Kind::PreloadMissing => "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。",
         Kind::NoRunner => {
-            "如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"
+            "没有 Node.js 的镜像无法执行命令，请改用 http 目标。如果启动脚本设置了 NODE_OPTIONS，请让它保留原有的值。否则请排除提示中的错误。"
         }
         Kind::StartupBypassed => "请在应用日志中查找失败的请求，并重试失败的作业。",
         Kind::SuspensionLost => "如果任务仍不应执行，请再次暂停它。",
