@@ -1,14 +1,16 @@
 //! Decides what a pod does while the configuration does not describe its revision.
 //!
 //! A pod can start before the operator has described its revision, or while the operator is down. The pod must not stay
-//! unready for that, so after a timeout the agent describes the revision itself. The port of the app also comes from
-//! the pod's own revision, because a rollout may change it.
+//! unready for that, so after a timeout the agent describes the revision itself. The port of the app and its header
+//! `Host` also come from the pod's own revision, because a rollout may change them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cabloy_engine::startup::{RuntimeEnvironment, assume_revision};
 use cabloy_model::enums::StartupRun;
+use cabloy_model::files::agent_config::target::Header;
+use cabloy_model::redis_client::OrFile;
 use tokio::time::Instant;
 
 use crate::config::files::LoadedConfig;
@@ -58,7 +60,7 @@ impl PodRevision {
         self.hash.is_some() && !self.is_described && !self.is_assumed && !is_late
     }
 
-    /// Applies the port of the revision. Adds a description of it if the operator has not provided one in time.
+    /// Applies port and `Host` of the revision. Adds a description of it if the operator has not provided one in time.
     pub(super) fn complete(&mut self, loaded: &mut LoadedConfig) {
         let Some(hash) = &self.hash else {
             return;
@@ -75,6 +77,8 @@ impl PodRevision {
                 Arc::make_mut(&mut loaded.file).app.port = port;
             }
         }
+
+        add_host_header(loaded, hash);
 
         if is_first_read && !self.is_described {
             tracing::debug!(hash, "waiting for the operator to describe the revision");
@@ -104,6 +108,21 @@ impl PodRevision {
         assume_revision(Arc::make_mut(&mut loaded.file), hash);
         // The configuration with the revision needs a different fingerprint than without.
         loaded.fingerprint = !loaded.fingerprint;
+    }
+}
+
+/// Adds the `Host` of a revision to the headers of the app, unless these have one. That of a target replaces it.
+fn add_host_header(loaded: &mut LoadedConfig, hash: &str) {
+    let revision = loaded.file.revisions.get(hash);
+    let Some(host) = revision.and_then(|revision| revision.host_header.clone()) else {
+        return;
+    };
+    let is_host = |header: &Header| header.name.eq_ignore_ascii_case("host");
+    if !loaded.file.app.headers.iter().any(is_host) {
+        Arc::make_mut(&mut loaded.file).app.headers.push(Header {
+            name: "Host".to_owned(),
+            value: OrFile::Value(host),
+        });
     }
 }
 
@@ -184,6 +203,30 @@ mod tests {
         tokio::time::advance(DESCRIPTION_TIMEOUT).await;
         revision.complete(&mut without);
         assert!(!revision.is_awaited() && without.file.revisions.is_empty());
+    }
+
+    #[tokio::test]
+    async fn the_host_of_its_own_revision_counts_unless_the_resource_has_one() {
+        let header = |name: &str, host: &str| Header {
+            name: name.to_owned(),
+            value: OrFile::Value(host.to_owned()),
+        };
+        for (hash, written, expected) in [
+            ("new", None, Some(header("Host", "probe"))),
+            (
+                "new",
+                Some(header("host", "own")),
+                Some(header("host", "own")),
+            ),
+            ("old", None, None),
+        ] {
+            let mut loaded = describing(&["old", "new"]);
+            let file = Arc::make_mut(&mut loaded.file);
+            file.app.headers.extend(written);
+            file.revisions.get_mut("new").unwrap().host_header = Some("probe".to_owned());
+            PodRevision::new(&RuntimeEnvironment::Pod(hash.into())).complete(&mut loaded);
+            assert_eq!(loaded.file.app.headers, expected.as_slice());
+        }
     }
 
     #[tokio::test]

@@ -114,6 +114,7 @@ pub fn agent_file(validated: &ValidatedCluster, laptop: &Laptop) -> AgentFile {
         outdated: false,
         port: None,
         position: None,
+        host_header: None,
         first_seen: None,
         startups: once
             .map(|task| {

@@ -507,6 +507,9 @@ pub struct Revision {
     /// Port of the app in these pods, if their manifest decides that. Default: that of [`App`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
+    /// Header `Host` of the readiness probe in these pods. Requests have it, unless the resource writes another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_header: Option<String>,
     /// Startup tasks of the revision, with the revision of each task.
     #[serde(default)]
     pub startups: BTreeMap<String, String>,

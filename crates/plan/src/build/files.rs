@@ -5,6 +5,7 @@ pub(super) mod app_port;
 pub(super) mod boot_config_map;
 mod edit_times;
 pub(super) mod fixed_prefixes;
+mod host_header;
 mod incidents;
 mod master_sets;
 pub(crate) mod old_secrets;

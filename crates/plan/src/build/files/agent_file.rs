@@ -18,7 +18,7 @@ use cabloy_model::{
 
 use super::{
     app_port::{common_port, follows_manifests, is_port_of_other_container, port},
-    edit_times, incidents,
+    edit_times, host_header, incidents,
     master_sets::{epoch_clock, with_master_sets, without_abandoned},
     request_times,
     secret_names::SecretNames,
@@ -334,6 +334,7 @@ fn revisions(
             Revision {
                 outdated,
                 port,
+                host_header: host_header::of(validated, observed, revision, before),
                 startups,
                 awaits_image,
                 position,

@@ -241,3 +241,28 @@ fn a_new_or_edited_command_is_not_for_pods_that_have_served_without_it() {
         migration(&before, "old")
     );
 }
+
+#[test]
+fn a_generic_app_gets_the_host_of_its_probe_which_repeats_no_task() {
+    for (framework, expected) in [("generic", Some("shop.example")), ("cabloy4", None)] {
+        let spec = json!({
+            "app": {"name": "shop", "framework": framework},
+            "startups": [{"name": "migrate", "target": {"http": {"path": "/migrate"}}}],
+        });
+        let mut observed = observed();
+        let before = file(&spec, &observed);
+        observed.agent_file = Some(before.clone());
+        let live = observed.workloads.values_mut().flatten().next().unwrap();
+        live.0["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] =
+            json!({"httpGet": {"httpHeaders": [{"name": "host", "value": "shop.example"}]}});
+
+        let after = file(&spec, &observed);
+        assert_eq!(after.revisions["new"].host_header.as_deref(), expected);
+        assert_eq!(after.revisions["old"].host_header, None);
+        assert_eq!(migration(&after, "new"), migration(&before, "new"));
+        assert_eq!(
+            after.operator_state.startup_digests,
+            before.operator_state.startup_digests
+        );
+    }
+}

@@ -161,6 +161,7 @@ impl Releases {
                     awaits_image: false,
                     outdated: release != self.current(),
                     port: None,
+                    host_header: None,
                     first_seen: None,
                     startups: tasks
                         .map(|task| (task, program.task_revision(release)))

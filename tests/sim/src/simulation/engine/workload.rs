@@ -182,6 +182,7 @@ pub(crate) fn revision(number: u64, startups: &[Startup]) -> Revision {
         outdated: false,
         port: None,
         position: None,
+        host_header: None,
         first_seen: None,
         startups,
     }
