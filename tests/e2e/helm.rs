@@ -1,10 +1,17 @@
-//! Installs, tests, upgrades and removes the chart with both major versions of Helm.
+//! Uses the chart of the operator, and the example chart of an app, with both major versions of Helm.
 
+use cabloy_testkit::cache::checkout;
+use cabloy_testkit::process::program;
 use cabloy_testkit::require;
+use cabloy_testkit::wait::until;
 use cabloy_tests::cluster::{Cluster, Shape};
+use cabloy_tests::require_node;
 use cabloy_tests::supervisor::check_node;
-use cabloy_tests::testbed::{CHART, import_images};
+use cabloy_tests::testbed::{CHART, POD, Testbed, import_images};
 use cabloy_tests::tools::{Tools, helm_4};
+use serde_json::Value;
+
+use crate::cli::User;
 
 /// Chart of a user. The workload of its resource does not exist.
 const BROKEN_CHART: &str = r#"
@@ -66,5 +73,77 @@ async fn nightly_helm_3_and_4_install_test_upgrade_and_remove_the_chart() {
         let left = "kubectl get deployments,clusterroles,validatingadmissionpolicies \
                     --all-namespaces --output name";
         assert!(!cluster.shell(left).await.success().contains("cabloy"));
+    }
+}
+
+#[tokio::test]
+#[ignore = "nightly"]
+async fn nightly_helm_3_and_4_install_upgrade_fail_and_roll_back_the_example_chart() {
+    let cluster = require_node!();
+    let cabloy = program("cabloy").unwrap();
+    let chart = checkout().join("examples/chart");
+    for helm in [Tools::get().helm.clone(), helm_4().unwrap()] {
+        let stage = Testbed::new(cluster, "chart", &["redis"]).await;
+        let namespace = stage.namespace();
+        let user = User {
+            kubeconfig: cluster.kubeconfig(),
+            namespace,
+        };
+        let helm = format!("{} --namespace {namespace}", helm.display());
+        // Retries would only make the failure take longer.
+        let release = |values: &str| {
+            let chart = chart.display();
+            format!("shop {chart} --set replicas=1,migration.retry.limit=0,{values}")
+        };
+        let plan = async |values: &str| {
+            let release = release(values);
+            let plan = format!("{} plan - --namespace {namespace}", cabloy.display());
+            let script = format!("{helm} template {release} | {plan}");
+            cluster.shell(&script).await.success()
+        };
+        let deploy = async |values: &str| {
+            let script = format!("{helm} upgrade --install {}", release(values));
+            let _ = cluster.shell(&script).await.success();
+        };
+        let wait = ["status", "--wait", "--timeout=3m"];
+
+        // The testbed's Redis has this image.
+        let without_node = plan("image=redis:7").await;
+        assert!(without_node.contains("without Node.js"), "{without_node}");
+        let first = plan("image=shop:1").await;
+        assert!(first.contains("the file creates it"), "{first}");
+        deploy("image=shop:1").await;
+        user.expect(&wait, 0, "").await;
+        // The route answers only requests with the `Host` of the probe.
+        user.expect(&["run", "report"], 0, "").await;
+        let same = plan("image=shop:1").await;
+        assert!(same.contains("no restart"), "{same}");
+
+        let with_plugin = "image=shop:1,env.PLUGIN=reviews";
+        let upgrade = plan(with_plugin).await;
+        assert!(
+            upgrade.contains("runs again") && upgrade.contains("1 pod restarts"),
+            "{upgrade}"
+        );
+        deploy(with_plugin).await;
+        user.expect(&wait, 0, "").await;
+
+        deploy("image=shop:2,env.FAIL=yes").await;
+        user.expect(&wait, 1, "duplicate rows").await;
+        let rollback = format!("{helm} rollback shop");
+        let _ = cluster.shell(&rollback).await.success();
+        user.expect(&wait, 0, "").await;
+        until("the log without its pod", POD, async || {
+            let (code, said) = user.cabloy(&["logs", "startup/migrate", "--failed"]).await;
+            let is_kept = code == 0 && said.contains("is gone") && said.contains("column coupon");
+            is_kept.then_some(()).ok_or(said)
+        })
+        .await;
+
+        let history = ["history", "startup/migrate", "--output=json"];
+        let history: Value = serde_json::from_str(&user.expect(&history, 0, "").await).unwrap();
+        let rows = history["rows"].as_array().unwrap();
+        let done = rows.iter().filter(|row| row["result"] == "Done");
+        assert_eq!(done.count(), 2, "{history}");
     }
 }
