@@ -41,7 +41,7 @@ use tokio::{
 use tracing::{Instrument as _, Span};
 
 use self::poll_queue::{PollQueue, Target, leading_token};
-use crate::{logging, permits::Permits, watches::ClusterStore};
+use crate::{logging, permits::Permits, watches::PackedStore};
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -154,7 +154,7 @@ impl AgentPoller {
     /// Calls `on_change` with namespace and name of each resource whose agents report a relevant change.
     pub async fn run(
         self,
-        pods: ClusterStore<Arc<Pod>>,
+        pods: PackedStore<Pod>,
         resources: Store<StoredCluster>,
         on_change: impl Fn(&str, &str) + Send + Sync + 'static,
     ) {
@@ -186,7 +186,7 @@ impl AgentPoller {
                 MAX_SELECT_INTERVAL
             };
             if selected_at.is_none_or(|selected_at| selected_at.elapsed() >= wait) {
-                let targets = pods.all().iter().filter_map(|pod| target(pod)).collect();
+                let targets = pods.filter_map(target);
                 self.queue.lock().select(targets, Instant::now());
                 selected_at = Some(Instant::now());
                 pods_changed = false;

@@ -4,7 +4,7 @@
 //! operator watches only those with the label.
 
 mod backoff;
-mod cluster_store;
+mod packed_store;
 mod parse;
 mod prune;
 
@@ -31,10 +31,10 @@ use serde::Serialize;
 use tokio::sync::watch::{Receiver, Sender, error::RecvError};
 
 pub use self::backoff::WatchBackoff;
-pub use self::cluster_store::{ClusterStore, PackedStore};
+pub use self::packed_store::PackedStore;
 use self::parse::{Pruned, Watched};
 pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
-use crate::{api_client::WATCH_SECONDS, serialized::Serialized};
+use crate::api_client::WATCH_SECONDS;
 use cabloy_model::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
 use cabloy_plan::StoredCluster;
 
@@ -61,7 +61,7 @@ pub struct Stores {
     /// `ConfigMaps` of the operator, without the preload script.
     pub config_maps: PackedStore<ConfigMap>,
     /// Pods with injected fields.
-    pub pods: ClusterStore<Arc<Pod>>,
+    pub pods: PackedStore<Pod>,
     /// Number of lists that have not been read yet.
     ///
     /// `Store::wait_until_ready` wakes only one of several waiting tasks.
@@ -136,9 +136,7 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
     let (controller_revisions, controller_revisions_events) =
         reflect_packed(api(client, namespace), ours(), &lists);
     let (config_maps, config_maps_events) = reflect_packed(api(client, namespace), managed, &lists);
-    let pods = ClusterStore::default();
-    let write = pods.writer(|pod: &Pod| Arc::new(pod.clone()));
-    let pods_events = events(api(client, namespace), ours(), &lists, write, Vec::new);
+    let (pods, pods_events) = reflect_packed(api(client, namespace), ours(), &lists);
     (
         Stores {
             clusters,
@@ -202,7 +200,7 @@ where
     K: Serialize,
 {
     let store = PackedStore::default();
-    let write = store.writer(Serialized::new);
+    let write = store.writer();
     (store, events(api, config, lists, write, Vec::new))
 }
 

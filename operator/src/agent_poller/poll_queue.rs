@@ -1,7 +1,8 @@
 //! Decides which agents are polled, and when.
 //!
 //! This is a pure computation without I/O. Its cost does not grow with the number of pods: for each resource, the
-//! poller polls the leader and a sample.
+//! poller polls the leader and a sample. With thousands of agents, polls would take a whole core. So the followers of a
+//! resource in which nothing happens are then polled less often.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -23,6 +24,13 @@ use jiff::Timestamp;
 
 /// Interval between two polls of an agent.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Interval between two polls of a follower in an idle resource, for each polled agent: 30 s with 10,000 agents. It
+/// counts only if it exceeds [`POLL_INTERVAL`].
+const IDLE_INTERVAL_PER_AGENT: Duration = Duration::from_millis(3);
+
+/// Time without a change of its pods or answers after which a resource is idle.
+const IDLE_AFTER: Duration = Duration::from_secs(15);
 
 /// Maximum interval between two polls of an agent that does not answer.
 const MAX_POLL_INTERVAL: Duration = Duration::from_mins(2);
@@ -114,6 +122,8 @@ struct Leader {
     uid: String,
     answer: Arc<AgentStatus>,
     expires: Instant,
+    /// Time from which its resource is idle.
+    idle_from: Instant,
 }
 
 /// Queue of the agents to poll.
@@ -155,6 +165,7 @@ impl PollQueue {
                         // A pod that has become ready is polled at once, because `kubectl wait` may wait for it.
                         if state.target.group != target.group {
                             state.due = now;
+                            self.mark_as_active(&target.cluster, now);
                         }
                         state.target = target;
                         state
@@ -164,14 +175,35 @@ impl PollQueue {
                 self.agents.insert(state.target.uid.clone(), state);
             }
         }
+        // The pod that has gone may have been the leader.
+        for gone in before.into_values() {
+            self.mark_as_active(&gone.target.cluster, now);
+        }
+    }
+
+    /// Lets all agents of a resource be polled at the usual interval, as they are without a leader.
+    fn mark_as_active(&mut self, cluster: &ClusterKey, now: Instant) {
+        if let Some(leader) = self.leaders.get_mut(cluster) {
+            leader.idle_from = now + IDLE_AFTER;
+        }
     }
 
     /// Returns the agents to poll now, the longest due first. They count as being polled until [`Self::record`].
     pub fn take_due(&mut self, now: Instant) -> Vec<Target> {
+        let count = u32::try_from(self.agents.len()).unwrap_or(u32::MAX);
+        let delay = (IDLE_INTERVAL_PER_AGENT * count).saturating_sub(POLL_INTERVAL);
+        let may_wait = |state: &PollState| {
+            state.answer.is_some()
+                && now < state.due + delay
+                && self
+                    .leaders
+                    .get(&state.target.cluster)
+                    .is_some_and(|leader| leader.uid != state.target.uid && leader.idle_from <= now)
+        };
         let mut due: Vec<_> = self
             .agents
             .values_mut()
-            .filter(|state| !state.is_polling && state.due <= now)
+            .filter(|state| !state.is_polling && state.due <= now && !may_wait(state))
             .collect();
         due.sort_unstable_by_key(|state| state.due);
 
@@ -226,6 +258,9 @@ impl PollQueue {
 
         if let Some(state) = self.agents.get_mut(&target.uid) {
             state.due = now + state.interval().mul_f64(jitter);
+            if changed || (1..UNREACHABLE_AFTER).contains(&state.failures) {
+                self.mark_as_active(&target.cluster, now);
+            }
         }
         changed
     }
@@ -253,6 +288,7 @@ impl PollQueue {
         if changed {
             tracing::debug!(token, "the agent is the new leader");
         }
+        let idle_from = before.map_or(now + IDLE_AFTER, |leader| leader.idle_from);
         self.leaders.insert(
             target.cluster.clone(),
             Leader {
@@ -260,6 +296,7 @@ impl PollQueue {
                 uid: target.uid.clone(),
                 answer,
                 expires: now + LEADER_TIMEOUT,
+                idle_from,
             },
         );
         changed
@@ -464,6 +501,42 @@ mod tests {
         };
         assert_eq!(count(10_000), count(MAX_SAMPLE));
         assert_eq!(count(10_000), MAX_SAMPLE * 12, "20 agents each 5 s");
+    }
+
+    #[test]
+    fn among_thousands_of_agents_followers_are_polled_less_often_until_their_leader_fails() {
+        let mut all: Vec<_> = (0..4_000).map(|number| target("", number, "a")).collect();
+        for (number, target) in all.iter_mut().enumerate() {
+            target.cluster.0 = (number / 10).to_string();
+        }
+        let is_first = |target: &Target| target.name.ends_with('0');
+        let healthy = |target: &Target| Ok(answer(is_first(target), 1, "a pod"));
+        let mut queue = PollQueue::default();
+        let start = Instant::now();
+        let minute = Duration::from_mins(1);
+        queue.select(all, start);
+        poll(&mut queue, start, minute, healthy);
+        let polls = poll(&mut queue, start + minute, minute, healthy);
+        assert_eq!(
+            polls,
+            400 * 12 + 3_600 * 5,
+            "leaders each 5 s, followers each 12 s"
+        );
+
+        // Without the failure of the leader, its successor could be found only after 12 s.
+        let fails_over = |target: &Target| match target.name.as_str() {
+            "web-0" => Err("no connection".to_owned()),
+            "web-1" => Ok(answer(true, 2, "web-1")),
+            _ => healthy(target),
+        };
+        let mut polled = 0;
+        poll(&mut queue, start + minute * 2, IDLE_AFTER, |target| {
+            polled += usize::from(target.name == "web-2");
+            fails_over(target)
+        });
+        assert_eq!(polled, 3);
+        let cluster = ("0".to_owned(), "shop".to_owned());
+        assert_eq!(queue.leaders[&cluster].pod, "web-1");
     }
 
     #[test]

@@ -142,10 +142,11 @@ pub async fn dereference(
 
     let env_keys = env_keys(client, identity, workloads.values().flatten()).await?;
 
+    let stored_pods = stores.pods.of_cluster(&identity.namespace, &identity.name);
     let mut pods = if agent_file.as_ref().is_some_and(announces_switchover) {
         list_pods(client, identity).await?
     } else {
-        pods(stores, identity)
+        agent_pods(&stored_pods)
     };
     let from_pods = pods.iter().filter_map(|pod| pod.boot_config_map.as_deref());
     let from_workloads = workloads.values().flatten().filter_map(LiveWorkload::boot);
@@ -176,7 +177,6 @@ pub async fn dereference(
             .into_iter();
         reports.extend(answers.filter(|(_, answer)| answer.status().is_some()));
     }
-    let stored_pods = stores.pods.of_cluster(&identity.namespace, &identity.name);
     let terminations = pod_faults::explain(client, &stored_pods, &reports, &mut pods).await;
     let awaited = reports
         .values()
@@ -198,7 +198,7 @@ pub async fn dereference(
         reports,
         leader,
         ended,
-        evicted_pods: evicted_pods(stores, identity),
+        evicted_pods: evicted_pods(&stored_pods),
         terminations,
         pods,
         workloads,
@@ -487,9 +487,11 @@ fn config_maps(stores: &Stores, identity: &ClusterRef) -> ConfigMaps {
 /// Returns the pods of a resource that have not terminated.
 #[must_use]
 pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
-    let mut pods: Vec<_> = stores
-        .pods
-        .of_cluster(&identity.namespace, &identity.name)
+    agent_pods(&stores.pods.of_cluster(&identity.namespace, &identity.name))
+}
+
+fn agent_pods(stored: &[Pod]) -> Vec<AgentPod> {
+    let mut pods: Vec<_> = stored
         .iter()
         .filter_map(|pod| AgentPod::of(pod, Timestamp::now()))
         .collect();
@@ -497,10 +499,9 @@ pub fn pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
     pods
 }
 
-fn evicted_pods(stores: &Stores, identity: &ClusterRef) -> Vec<AgentPod> {
+fn evicted_pods(stored: &[Pod]) -> Vec<AgentPod> {
     let now = Timestamp::now();
-    let pods = stores.pods.of_cluster(&identity.namespace, &identity.name);
-    let mut evicted: Vec<_> = pods
+    let mut evicted: Vec<_> = stored
         .iter()
         .filter_map(|pod| AgentPod::recently_evicted(pod, now))
         .collect();

@@ -1,7 +1,6 @@
 //! Completes the faults of pods with their Events and the answers of their agents.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use cabloy_model::reports::termination::Termination;
 use cabloy_plan::pod_fault::{self, MAX_BACKOFF};
@@ -17,7 +16,7 @@ use crate::pod_events::read_pod_events;
 /// failed. It makes a request only for a pod whose Events may matter.
 pub(super) async fn explain(
     client: &Client,
-    stored: &[Arc<Pod>],
+    stored: &[Pod],
     reports: &BTreeMap<String, PollResult>,
     pods: &mut [AgentPod],
 ) -> Vec<Termination> {
@@ -25,11 +24,7 @@ pub(super) async fn explain(
     let agent_of = |pod: &Pod| reports.get(pod.metadata.uid.as_ref()?)?.status();
     let needs_events =
         |pod: &&Pod| pod_fault::needs_events(pod, agent_of(pod), now - MAX_BACKOFF, now);
-    let suspects: Vec<_> = stored
-        .iter()
-        .map(AsRef::as_ref)
-        .filter(needs_events)
-        .collect();
+    let suspects: Vec<_> = stored.iter().filter(needs_events).collect();
     let events = read_pod_events(client, suspects.clone()).await;
 
     for suspect in suspects {

@@ -17,23 +17,22 @@ use crate::serialized::Serialized;
 /// Namespace and name of an object.
 type Key = (String, String);
 
-struct Entry<T> {
+struct Entry<K> {
     /// Name of the resource to which the object belongs.
     cluster: String,
-    object: T,
+    object: Serialized<K>,
     /// Number of the list during or after which the watch has last shown the object.
     list: u64,
 }
 
 /// Objects that belong to resources, by namespace and name. Clones share the objects.
-pub struct ClusterStore<T> {
-    objects: Arc<RwLock<BTreeMap<Key, Entry<T>>>>,
+///
+/// It has them as JSON, which needs a fraction of the memory of parsed objects.
+pub struct PackedStore<K> {
+    objects: Arc<RwLock<BTreeMap<Key, Entry<K>>>>,
 }
 
-/// Has its objects as JSON, which needs a fraction of the memory of parsed objects.
-pub type PackedStore<K> = ClusterStore<Serialized<K>>;
-
-impl<T> Default for ClusterStore<T> {
+impl<K> Default for PackedStore<K> {
     fn default() -> Self {
         Self {
             objects: Arc::default(),
@@ -41,7 +40,7 @@ impl<T> Default for ClusterStore<T> {
     }
 }
 
-impl<T> Clone for ClusterStore<T> {
+impl<K> Clone for PackedStore<K> {
     fn clone(&self) -> Self {
         Self {
             objects: Arc::clone(&self.objects),
@@ -49,14 +48,25 @@ impl<T> Clone for ClusterStore<T> {
     }
 }
 
-impl<T> ClusterStore<T> {
-    fn read<R>(&self, namespace: &str, cluster: &str, read: impl Fn(&T) -> Option<R>) -> Vec<R> {
+impl<K: Resource + Serialize + DeserializeOwned> PackedStore<K> {
+    /// Returns the objects of a resource.
+    #[must_use]
+    pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<K> {
         let objects = self.objects.read();
         objects
             .range((namespace.to_owned(), String::new())..)
             .take_while(|((other, _), _)| other == namespace)
             .filter(|(_, entry)| entry.cluster == cluster)
-            .filter_map(|(_, entry)| read(&entry.object))
+            .filter_map(|(_, entry)| entry.object.get())
+            .collect()
+    }
+
+    /// Returns what `read` finds in the objects of all resources. It parses one at a time.
+    pub fn filter_map<R>(&self, read: impl Fn(&K) -> Option<R>) -> Vec<R> {
+        let objects = self.objects.read();
+        objects
+            .values()
+            .filter_map(|entry| read(&entry.object.get()?))
             .collect()
     }
 
@@ -76,13 +86,10 @@ impl<T> ClusterStore<T> {
             .collect()
     }
 
-    /// Returns a function that applies the events of a watch. `pack` gives an object its stored form.
+    /// Returns a function that applies the events of a watch.
     ///
     /// Each object of a new list replaces its former state at once. Those that the list lacks go at its end.
-    pub(super) fn writer<K: Resource>(
-        &self,
-        pack: fn(&K) -> T,
-    ) -> impl FnMut(&Event<K>) + use<K, T> {
+    pub(super) fn writer(&self) -> impl FnMut(&Event<K>) + use<K> {
         let objects = Arc::clone(&self.objects);
         let mut list = 0;
         move |event| match event {
@@ -91,7 +98,7 @@ impl<T> ClusterStore<T> {
                 let cluster = object.labels().get(CLUSTER_LABEL);
                 let entry = Entry {
                     cluster: cluster.cloned().unwrap_or_default(),
-                    object: pack(object),
+                    object: Serialized::new(object),
                     list,
                 };
                 objects.write().insert(key(object), entry);
@@ -99,32 +106,6 @@ impl<T> ClusterStore<T> {
             Event::Delete(object) => _ = objects.write().remove(&key(object)),
             Event::InitDone => objects.write().retain(|_, entry| entry.list == list),
         }
-    }
-}
-
-impl<K: Serialize + DeserializeOwned> PackedStore<K> {
-    /// Returns the objects of a resource.
-    #[must_use]
-    pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<K> {
-        self.read(namespace, cluster, Serialized::get)
-    }
-}
-
-impl<K> ClusterStore<Arc<K>> {
-    /// Returns the objects of a resource.
-    #[must_use]
-    pub fn of_cluster(&self, namespace: &str, cluster: &str) -> Vec<Arc<K>> {
-        self.read(namespace, cluster, |object| Some(Arc::clone(object)))
-    }
-
-    /// Returns the objects of all resources.
-    #[must_use]
-    pub fn all(&self) -> Vec<Arc<K>> {
-        let objects = self.objects.read();
-        objects
-            .values()
-            .map(|entry| Arc::clone(&entry.object))
-            .collect()
     }
 }
 
@@ -148,7 +129,7 @@ mod tests {
     #[test]
     fn a_resource_gets_only_its_own_objects() {
         let store = PackedStore::<ConfigMap>::default();
-        let mut write = store.writer(Serialized::new);
+        let mut write = store.writer();
         for namespace in ["dev", "prod", "test"] {
             write(&Event::Apply(map(namespace, "shop", "a")));
         }
@@ -163,7 +144,7 @@ mod tests {
     #[test]
     fn a_list_adds_its_objects_at_once_and_removes_the_others_when_it_is_complete() {
         let store = PackedStore::<ConfigMap>::default();
-        let mut write = store.writer(Serialized::new);
+        let mut write = store.writer();
         let shop = |name| map("prod", "shop", name);
         write(&Event::Apply(shop("old")));
         for name in ["of-an-interrupted-list", "new"] {
