@@ -141,6 +141,7 @@ impl Outcome {
             retry_after_ms: None,
             at,
             output: None,
+            log: None,
         }
     }
 
