@@ -107,10 +107,7 @@ pub(crate) async fn watch_gate(
         app.mark_unchanged();
         processes.mark_unchanged();
         let runner_changed = runs.pod.commands.changed();
-        let capabilities = observe_capabilities(&runs.pod);
-        runs.startups
-            .capabilities
-            .send_if_modified(|before| std::mem::replace(before, capabilities) != capabilities);
+        let capabilities = publish_capabilities(&runs);
 
         // Waiting for Redis holds back the startup tasks too, but never closes an open gate.
         if let Some(loaded) = loaded
@@ -177,6 +174,15 @@ pub(crate) async fn watch_gate(
 /// Returns whether the app has a Redis server that is not verified, or that still lacks its keys.
 fn awaits_redis(pod: &Pod, loaded: &LoadedConfig, tests: &watch::Receiver<Tests>) -> bool {
     awaits_verification(loaded, &tests.borrow()) || pod.awaited_copy().is_some()
+}
+
+/// Returns what this pod can run now, and wakes those who wait for a change of that.
+fn publish_capabilities(runs: &Runs) -> Capabilities {
+    let capabilities = observe_capabilities(&runs.pod);
+    runs.startups
+        .capabilities
+        .send_if_modified(|before| std::mem::replace(before, capabilities) != capabilities);
+    capabilities
 }
 
 fn observe_capabilities(pod: &Pod) -> Capabilities {

@@ -191,15 +191,10 @@ pub async fn apply(
     }
 
     if let Some(hash) = &agent_files {
-        let leader = observed.leader.as_ref().map(|leader| leader.pod.as_str());
         let hash = hash_with_switchovers(hash, &moves.switchovers.state);
         let hash = hash_with_moves(&hash, &moves.open);
         let leader_hash = format!("{hash}-{}", leader_file_hash.unwrap_or_default());
-        let wanted = |pod: &AgentPod| hash_to_sync(pod, leader, &hash, &leader_hash);
-        let mut pods: Vec<_> = observed.pods.iter().collect();
-        // The leader comes first, because it carries out the requests in the files.
-        pods.sort_by_key(|pod| Some(&*pod.name) != leader);
-        writes += sync_pods(client, &pods, wanted).await;
+        writes += sync_leader_first(client, observed, &hash, &leader_hash).await;
     }
 
     let blocked = written.blocked();
@@ -254,6 +249,22 @@ pub async fn apply(
         moves,
         writes,
     })
+}
+
+/// Annotates the running pods, and returns the number of writes.
+///
+/// The leader comes first, because it carries out the requests in the files.
+async fn sync_leader_first(
+    client: &Client,
+    observed: &ObservedState,
+    hash: &str,
+    leader_hash: &str,
+) -> usize {
+    let leader = observed.leader.as_ref().map(|leader| leader.pod.as_str());
+    let wanted = |pod: &AgentPod| hash_to_sync(pod, leader, hash, leader_hash);
+    let mut pods: Vec<_> = observed.pods.iter().collect();
+    pods.sort_by_key(|pod| Some(&*pod.name) != leader);
+    sync_pods(client, &pods, wanted).await
 }
 
 fn log_if_blocked(workload: &WorkloadRef, outcome: &WorkloadOutcome) {
