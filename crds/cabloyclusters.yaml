@@ -1906,7 +1906,7 @@ spec:
                     revision:
                       description: |-
                         The task runs again when this value changes. Only with `run: OncePerRevision`. Default: the build of the app's
-                        image and the target of this task.
+                        image, the further images that bring its code, and the target of this task.
                       maxLength: 63
                       minLength: 1
                       nullable: true
@@ -2738,7 +2738,9 @@ spec:
                       nullable: true
                       type: string
                     boot:
-                      description: ConfigMap with the configuration that new pods read at startup.
+                      description: |-
+                        ConfigMap with the configuration that new pods read at startup. If the workload has lost
+                        its injected fields, that of the pods which still have them.
                       nullable: true
                       type: string
                     kind:
@@ -2751,6 +2753,11 @@ spec:
                     name:
                       description: Name of the workload.
                       type: string
+                    observedGeneration:
+                      description: Generation of the workload that the status describes. Absent for a moment after a deploy or an edit.
+                      format: int64
+                      nullable: true
+                      type: integer
                     readyWithoutAgent:
                       description: Number of ready pods that have no agent, as during the first rollout. Absent if none.
                       format: int32
