@@ -9,10 +9,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use cabloy_crds::resource::CabloyCluster;
+use cabloy_model::object_names::CONFIG_SYNCED;
 use cabloy_testkit::wait::try_until;
 use cabloy_tests::cluster::Cluster;
 use cabloy_tests::supervisor::RESTART_API_SERVER;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, TryStreamExt as _, future::try_join_all, stream};
 use k8s_openapi::api::admissionregistration::v1::ValidatingWebhookConfiguration;
 use k8s_openapi::api::apps::v1::ReplicaSet;
 use k8s_openapi::api::core::v1::Pod;
@@ -56,7 +57,8 @@ const OWN_RESTART: &str = "after a restart of the operator";
 
 const METHOD: &str = "The resources are spread over ten namespaces. Their pods exist only in the API server, and one \
                       program answers for all agents. False alarms are counted for five minutes. All is reconciled \
-                      when an edit from the first second is applied, and 1,000 reconciliations have followed.";
+                      when there were 1,000 reconciliations, and the operator has handled an edit and a change of the \
+                      last pod in each namespace, which are made in the first second.";
 
 /// Runs the only round, because the set-up takes many minutes.
 pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
@@ -71,17 +73,18 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     observe(&mut section, TENTH, client, &operator, settings.watch / 5).await?;
     drop(operator);
 
-    let mut last = String::new();
+    let mut namespaces = vec![first.clone()];
     for _ in 1..NAMESPACES {
-        last = add_namespace(settings, cluster, &agents, each).await?;
+        namespaces.push(add_namespace(settings, cluster, &agents, each).await?);
     }
+    let last = namespaces.last().unwrap_or(first);
     let operator = Operator::start(settings, cluster, None)?;
     observe(&mut section, OURS, client, &operator, settings.watch).await?;
 
     for port in 0..EDITS {
         section.record(EDIT, OURS, edit(client, first, 8_000 + port).await?);
     }
-    let webhook = SilentWebhook::hold_up(client, &last, each).await?;
+    let webhook = SilentWebhook::hold_up(client, last, each).await?;
     for port in 0..EDITS {
         let delay = edit(client, first, 8_100 + port).await?;
         section.record(EDIT_BESIDE_HANG, OURS, delay);
@@ -92,15 +95,19 @@ pub async fn run(settings: &Settings) -> anyhow::Result<Section> {
     let _ = cluster.shell(RESTART_API_SERVER).await.success();
     // The first client may still have connections to the former server.
     let client = &cluster.client().await;
-    section.record(
-        RECOVERY,
-        OURS,
-        recover(client, &operator, (first, 8_200), each * NAMESPACES).await?,
-    );
+    let changes = |port| Changes {
+        namespaces: &namespaces,
+        each,
+        port,
+    };
+    let before = operator.reconciles().await?;
+    let seconds = recover(client, &operator, before, &changes(8_200)).await?;
+    section.record(RECOVERY, OURS, seconds);
+    settled(client).await?;
     let peak = peak_memory(operator.pid())?;
     drop(operator);
     let operator = Operator::start(settings, cluster, None)?;
-    let seconds = recover(client, &operator, (first, 8_201), each * NAMESPACES).await?;
+    let seconds = recover(client, &operator, 0.0, &changes(8_201)).await?;
     section.record(RECOVERY, OWN_RESTART, seconds);
 
     add_goals(&mut section, peak);
@@ -242,23 +249,50 @@ async fn observe(
     Ok(())
 }
 
-/// Returns the seconds from now until an edit is applied, and as many reconciliations as there are resources have
-/// followed it.
+/// Changes that the operator can handle only with complete lists of the resources and of the pods.
+struct Changes<'a> {
+    namespaces: &'a [String],
+    /// Number of resources in each namespace.
+    each: u32,
+    /// New port of one app.
+    port: i32,
+}
+
+/// Makes the changes, and returns the seconds until they are handled, and until as many reconciliations as there are
+/// resources have followed those `before`.
 async fn recover(
     client: &Client,
     operator: &Operator,
-    (namespace, port): (&str, i32),
-    resources: u32,
+    before: f64,
+    changes: &Changes<'_>,
 ) -> anyhow::Result<f64> {
     let begun = Instant::now();
-    edit(client, namespace, port).await?;
-    let all = operator.reconciles().await? + f64::from(resources);
+    let first = changes.namespaces.first().context("no namespace")?;
+    let pod = format!("shop-{}-{}", changes.each - 1, PODS_EACH - 1);
+    let pods = changes.namespaces.iter();
+    let pods = pods.map(|namespace| annotated_again(client, namespace, &pod));
+    tokio::try_join!(edit(client, first, changes.port), try_join_all(pods))?;
+    let all = before + f64::from(changes.each * NAMESPACES);
     try_until("all resources to be reconciled", TIMEOUT, async || {
         sleep(Duration::from_millis(250)).await;
         operator.reconciles().await.is_ok_and(|count| count >= all)
     })
     .await?;
     Ok(begun.elapsed().as_secs_f64())
+}
+
+/// Removes the operator's annotation from a pod, and waits until it is back.
+async fn annotated_again(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()> {
+    let pods = Api::<Pod>::namespaced(client.clone(), namespace);
+    let patch = Patch::Merge(json!({"metadata": {"annotations": {CONFIG_SYNCED: null}}}));
+    pods.patch(name, &PatchParams::default(), &patch).await?;
+    try_until("the annotation of a pod", TIMEOUT, async || {
+        sleep(Duration::from_millis(500)).await;
+        let pod = pods.get_metadata(name).await;
+        pod.is_ok_and(|pod| pod.annotations().contains_key(CONFIG_SYNCED))
+    })
+    .await?;
+    Ok(())
 }
 
 /// A webhook for the `ConfigMaps` of one namespace that never answers.

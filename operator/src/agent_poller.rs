@@ -15,8 +15,6 @@ use std::{
 use cabloy_model::{
     agent_token::{AgentToken, TOKEN_HEADER},
     files::agent_config::AgentFile,
-    names::{AGENT_CONTAINER, AGENT_PORT},
-    object_names::CLUSTER_LABEL,
     problem::Source,
     reports::agent_status::{AgentStatus, MAX_RESULTS, ScheduleStatus},
     switchover::{Delay, SwitchoverProgress},
@@ -28,10 +26,7 @@ use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
 use hyper_util::{client::legacy::Client, rt::TokioExecutor};
 use k8s_openapi::api::core::v1::Pod;
-use kube::{
-    ResourceExt as _,
-    runtime::reflector::{ObjectRef, Store},
-};
+use kube::runtime::reflector::{ObjectRef, Store};
 use parking_lot::Mutex;
 use rand::RngExt as _;
 use tokio::{
@@ -40,8 +35,8 @@ use tokio::{
 };
 use tracing::{Instrument as _, Span};
 
-use self::poll_queue::{PollQueue, Target, leading_token};
-use crate::{logging, permits::Permits, watches::PackedStore};
+use self::poll_queue::{PollQueue, leading_token};
+use crate::{logging, permits::Permits, poll_target::Target, watches::PackedStore};
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -54,7 +49,7 @@ const MAX_CONCURRENT_POLLS_PER_NAMESPACE: usize = 8;
 /// Interval between two checks for due polls.
 const DUE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Minimum interval between two selections of the agents to poll. Each selection reads all pods.
+/// Minimum interval between two selections of the agents to poll. Each selection sorts all pods.
 const MIN_SELECT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum interval between two selections, because an answer may name a new leader.
@@ -154,7 +149,7 @@ impl AgentPoller {
     /// Calls `on_change` with namespace and name of each resource whose agents report a relevant change.
     pub async fn run(
         self,
-        pods: PackedStore<Pod>,
+        pods: PackedStore<Pod, Target>,
         resources: Store<StoredCluster>,
         on_change: impl Fn(&str, &str) + Send + Sync + 'static,
     ) {
@@ -186,7 +181,7 @@ impl AgentPoller {
                 MAX_SELECT_INTERVAL
             };
             if selected_at.is_none_or(|selected_at| selected_at.elapsed() >= wait) {
-                let targets = pods.filter_map(target);
+                let targets = pods.summaries();
                 self.queue.lock().select(targets, Instant::now());
                 selected_at = Some(Instant::now());
                 pods_changed = false;
@@ -240,40 +235,6 @@ fn token_of(target: &Target, resources: &Store<StoredCluster>) -> Option<AgentTo
 fn poll_span(target: &Target) -> Span {
     let (namespace, cluster) = &target.cluster;
     tracing::info_span!("poll", namespace, cluster, pod = target.name)
-}
-
-/// Returns the target for a pod from the store, if its agent can be polled.
-///
-/// This runs for every pod, so it must be cheap.
-fn target(pod: &Pod) -> Option<Target> {
-    let status = pod.status.as_ref()?;
-    let agent = status
-        .init_container_statuses
-        .iter()
-        .flatten()
-        .find(|container| container.name == AGENT_CONTAINER)?;
-    agent.state.as_ref()?.running.as_ref()?;
-    let labels = pod.labels();
-    let revision = labels
-        .get("pod-template-hash")
-        .or_else(|| labels.get("controller-revision-hash"));
-    let is_ready = agent.ready
-        && status
-            .container_statuses
-            .iter()
-            .flatten()
-            .all(|container| container.ready);
-    Some(Target {
-        uid: pod.metadata.uid.clone()?,
-        name: pod.metadata.name.clone()?,
-        cluster: (
-            pod.metadata.namespace.clone()?,
-            labels.get(CLUSTER_LABEL)?.clone(),
-        ),
-        group: (revision.cloned().unwrap_or_default(), is_ready),
-        // The API server accepts only valid IP addresses.
-        address: SocketAddr::new(status.pod_ip.as_ref()?.parse().ok()?, AGENT_PORT),
-    })
 }
 
 /// Reason why an agent did not answer.
@@ -578,29 +539,5 @@ mod tests {
             "库".repeat(MAX_TEXT / 3 - 1) + "…"
         );
         assert_eq!(kept.receivers[0].error, Some(shortened));
-    }
-
-    #[test]
-    fn agents_that_run_and_have_an_address_are_polled() {
-        let pod = |state: &str| -> Pod {
-            serde_json::from_value(json!({
-                "metadata": {
-                    "name": "web-0", "uid": "u", "namespace": "prod",
-                    "labels": { "cabloy.io/cluster": "shop", "pod-template-hash": "a" },
-                },
-                "status": { "podIP": "10.0.0.1", "initContainerStatuses": [{
-                    "name": "cabloy-agent", "image": "", "imageID": "", "ready": true, "restartCount": 0,
-                    "state": { state: {} },
-                }] },
-            }))
-            .unwrap()
-        };
-        let target = target(&pod("running")).unwrap();
-        assert_eq!(
-            target.address,
-            SocketAddr::from(([10, 0, 0, 1], AGENT_PORT))
-        );
-        assert_eq!(target.group, ("a".to_owned(), true));
-        assert_eq!(super::target(&pod("waiting")), None);
     }
 }

@@ -4,8 +4,8 @@
 //! leader with `crates/redlock`, and the leader schedules with `crates/engine`. The dashboard is part of `cli`.
 //!
 //! * `controller` reconciles each resource in six steps.
-//! * `watches` follows the objects of the cluster. `agent_poller` polls the agents, and `terminated_pods` finds pods
-//!   whose runs have no result. `observe` reads all of this once, for the command `cabloy`.
+//! * `watches` follows the objects of the cluster. `agent_poller` polls each `poll_target`, and `terminated_pods`
+//!   finds pods whose runs have no result. `observe` reads all of this once, for the command `cabloy`.
 //! * `signing` makes the keys that sign calls to the app.
 //! * `api_client` connects to the API server, and `permits` keeps one namespace from taking all concurrent work.
 //! * `former` converts the objects and files that earlier releases have written.
@@ -28,6 +28,7 @@ mod metrics;
 mod observe;
 mod permits;
 mod pod_events;
+mod poll_target;
 mod serialized;
 mod signing;
 mod terminated_pods;

@@ -9,6 +9,12 @@ use crate::logging;
 /// A value as JSON.
 pub struct Serialized<T>(Box<[u8]>, PhantomData<fn() -> T>);
 
+impl<T> PartialEq for Serialized<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
 impl<T: Serialize + DeserializeOwned> Serialized<T> {
     pub fn new(value: &T) -> Self {
         // Objects of Kubernetes can always be written as JSON.

@@ -8,7 +8,7 @@ mod packed_store;
 mod parse;
 mod prune;
 
-use std::{fmt::Debug, sync::Arc};
+use std::{collections::HashSet, fmt::Debug, sync::Arc};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use k8s_openapi::{
@@ -19,12 +19,12 @@ use k8s_openapi::{
     },
 };
 use kube::{
-    Api, Client, Resource,
+    Api, Client, Resource, ResourceExt as _,
     core::PartialObjectMeta,
     runtime::{
         WatchStreamExt as _,
-        reflector::{self, Store},
-        watcher,
+        reflector::{self, Store, store::Writer},
+        watcher::{self, Event, watcher},
     },
 };
 use serde::Serialize;
@@ -35,6 +35,7 @@ pub use self::packed_store::PackedStore;
 use self::parse::{Pruned, Watched};
 pub use self::prune::{DEPLOYMENT_REVISION, EMPTIED_LIST, ROLLOUT_REVISION};
 use crate::api_client::WATCH_SECONDS;
+use crate::poll_target::{Target, target};
 use cabloy_model::object_names::{CLUSTER_LABEL, FIELD_MANAGER, MANAGED_BY};
 use cabloy_plan::StoredCluster;
 
@@ -61,7 +62,7 @@ pub struct Stores {
     /// `ConfigMaps` of the operator, without the preload script.
     pub config_maps: PackedStore<ConfigMap>,
     /// Pods with injected fields.
-    pub pods: PackedStore<Pod>,
+    pub pods: PackedStore<Pod, Target>,
     /// Number of lists that have not been read yet.
     ///
     /// `Store::wait_until_ready` wakes only one of several waiting tasks.
@@ -100,7 +101,8 @@ pub struct Watches {
     pub config_maps: Events<ConfigMap>,
     /// Changes of pods with injected fields.
     pub pods: Events<Pod>,
-    /// Changes when a watch has lost its position and has read a new list. Any object may have changed or gone.
+    /// Changes when the watch of the resources has lost its position and has read a new list, as after a restart of
+    /// the API server. The reconciliations that have failed meanwhile should then wait for no backoff.
     pub relists: Receiver<()>,
 }
 
@@ -114,29 +116,25 @@ pub fn watch(client: &Client, namespace: Option<&str>) -> (Stores, Watches) {
     };
     let ours = || all().labels(CLUSTER_LABEL);
     let managed = all().labels(&format!("{MANAGED_BY}={FIELD_MANAGER},{CLUSTER_LABEL}"));
-    let (reading, unread) = tokio::sync::watch::channel(0);
+    let (lists, unread) = tokio::sync::watch::channel(0);
     let (relisted, relists) = tokio::sync::watch::channel(());
-    let lists = Lists { reading, relisted };
-    let (clusters, mut writer) = reflector::store();
-    let stored = clusters.clone();
-    // The controller reconciles a resource when it gets an event that differs from the last one. So this stream must
-    // also return the resources of each list.
+    let (clusters, writer) = reflector::store();
     let clusters_events = events(
         api(client, namespace),
         all().page_size(LARGE_OBJECTS_PAGE_SIZE),
         &lists,
-        move |event| writer.apply_watcher_event(event),
-        move || stored.state(),
+        write_clusters(writer, relisted),
     );
     let (deployments, deployments_events) = reflect(api(client, namespace), all(), &lists);
     let (stateful_sets, stateful_sets_events) = reflect(api(client, namespace), all(), &lists);
     let (daemon_sets, daemon_sets_events) = reflect(api(client, namespace), all(), &lists);
     let (replica_sets, replica_sets_events) =
-        reflect_packed(api(client, namespace), ours(), &lists);
+        reflect_packed(api(client, namespace), ours(), &lists, |_| None);
     let (controller_revisions, controller_revisions_events) =
-        reflect_packed(api(client, namespace), ours(), &lists);
-    let (config_maps, config_maps_events) = reflect_packed(api(client, namespace), managed, &lists);
-    let (pods, pods_events) = reflect_packed(api(client, namespace), ours(), &lists);
+        reflect_packed(api(client, namespace), ours(), &lists, |_| None);
+    let (config_maps, config_maps_events) =
+        reflect_packed(api(client, namespace), managed, &lists, |_| None);
+    let (pods, pods_events) = reflect_packed(api(client, namespace), ours(), &lists, target);
     (
         Stores {
             clusters,
@@ -173,88 +171,139 @@ where
     }
 }
 
-/// Reports on the lists of all watches.
-struct Lists {
-    /// Number of first lists that have not been read yet.
-    reading: Sender<usize>,
-    /// See [`Watches::relists`].
+/// Number of first lists that have not been read yet.
+type Lists = Sender<usize>;
+
+/// Returns a function that stores an event, and returns the resources to announce.
+///
+/// The store gets the resources of a list only after the last page. If one were announced earlier, its reconciliation
+/// would not find it in the store, and no later event would trigger another one.
+fn write_clusters(
+    mut writer: Writer<StoredCluster>,
     relisted: Sender<()>,
+) -> impl FnMut(Event<StoredCluster>) -> Vec<StoredCluster> {
+    let mut has_list = false;
+    move |event| {
+        writer.apply_watcher_event(&event);
+        match event {
+            Event::Apply(cluster) | Event::Delete(cluster) => vec![cluster],
+            Event::Init | Event::InitApply(_) => Vec::new(),
+            Event::InitDone => {
+                if std::mem::replace(&mut has_list, true) {
+                    relisted.send_replace(());
+                }
+                let listed = writer.as_reader().state();
+                listed.into_iter().map(Arc::unwrap_or_clone).collect()
+            }
+        }
+    }
 }
 
 fn reflect<K>(api: Api<Pruned<K>>, config: watcher::Config, lists: &Lists) -> (Store<K>, Events<K>)
 where
     K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
 {
-    let (store, mut writer) = reflector::store();
-    let write = move |event: &_| writer.apply_watcher_event(event);
-    (store, events(api, config, lists, write, Vec::new))
+    let (store, writer) = reflector::store();
+    let write = after_first_list(write_changes(writer));
+    (store, events(api, config, lists, write))
 }
 
-fn reflect_packed<K>(
+/// Returns a function that stores an event, and returns the objects that it has changed in the store.
+fn write_changes<K>(mut writer: Writer<K>) -> impl FnMut(Event<K>) -> Vec<K>
+where
+    K: Resource<DynamicType = ()> + Clone,
+{
+    move |event| {
+        let store = writer.as_reader();
+        let before = matches!(event, Event::InitDone).then(|| store.state());
+        writer.apply_watcher_event(&event);
+        if let Event::Apply(object) | Event::Delete(object) = event {
+            return vec![object];
+        }
+        before.map_or_else(Vec::new, |before| {
+            let after = store.state();
+            let former = difference(&before, &after);
+            former.chain(difference(&after, &before)).collect()
+        })
+    }
+}
+
+/// Returns those of `objects` that `others` lack, or have in another version.
+fn difference<K: Resource + Clone>(
+    objects: &[Arc<K>],
+    others: &[Arc<K>],
+) -> impl Iterator<Item = K> {
+    let version = |object: &Arc<K>| (object.uid(), object.resource_version());
+    let others: HashSet<_> = others.iter().map(version).collect();
+    objects
+        .iter()
+        .filter(move |object| !others.contains(&version(object)))
+        .map(|object| K::clone(object))
+}
+
+fn reflect_packed<K, S>(
     api: Api<Pruned<K>>,
     config: watcher::Config,
     lists: &Lists,
-) -> (PackedStore<K>, Events<K>)
+    summarize: fn(&K) -> Option<S>,
+) -> (PackedStore<K, S>, Events<K>)
 where
     K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
     K: Serialize,
+    S: Clone + Send + Sync + 'static,
 {
     let store = PackedStore::default();
-    let write = store.writer();
-    (store, events(api, config, lists, write, Vec::new))
+    let write = after_first_list(store.writer(summarize));
+    (store, events(api, config, lists, write))
 }
 
-/// Watches objects, and returns each change after `write` has stored it.
-///
-/// A store gets the objects of a list only after the last page. If the stream returned an object earlier, its
-/// reconciliation would not find it in the store, and no later event would trigger another one. So the stream returns
-/// nothing during a list, and the result of `listed` at its end.
+/// Returns `write` without the changes of the first list, for which each reconciliation waits anyway.
+fn after_first_list<K>(
+    mut write: impl FnMut(Event<K>) -> Vec<K>,
+) -> impl FnMut(Event<K>) -> Vec<K> {
+    let mut has_list = false;
+    move |event| {
+        let is_announced = has_list;
+        has_list |= matches!(event, Event::InitDone);
+        let changed = write(event);
+        if is_announced { changed } else { Vec::new() }
+    }
+}
+
+/// Watches objects. `write` stores each event, and returns the objects that the stream announces.
 fn events<K>(
     api: Api<Pruned<K>>,
     config: watcher::Config,
     lists: &Lists,
-    write: impl FnMut(&watcher::Event<K>) + Send + 'static,
-    listed: impl Fn() -> Vec<Arc<K>> + Send + 'static,
+    mut write: impl FnMut(Event<K>) -> Vec<K> + Send + 'static,
 ) -> Events<K>
 where
     K: Watched<DynamicType = ()> + Clone + Debug + Send + Sync + 'static,
 {
-    lists.reading.send_modify(|unread| *unread += 1);
-    let mut reading = Some(lists.reading.clone());
-    let relisted = lists.relisted.clone();
+    lists.send_modify(|unread| *unread += 1);
+    let mut reading = Some(lists.clone());
     let mut events = watcher(api, config)
         .backoff(WatchBackoff::of_watch())
         .map_ok(Pruned::unwrap_event)
-        .inspect_ok(write)
-        .inspect(move |event| {
-            if let Err(
+        .inspect_err(|error| {
+            if let watcher::Error::InitialListFailed(_) | watcher::Error::WatchStartFailed(_) =
                 error
-                @ (watcher::Error::InitialListFailed(_) | watcher::Error::WatchStartFailed(_)),
-            ) = event
             {
                 // The operator is not ready until it has read the list. It retries.
                 let kind = K::kind(&()).into_owned();
                 tracing::warn!(kind, %error, "cannot be watched");
             }
-            if matches!(event, Ok(watcher::Event::InitDone)) {
-                if let Some(reading) = reading.take() {
-                    tracing::debug!("has read the first list");
-                    reading.send_modify(|unread| *unread -= 1);
-                } else {
-                    tracing::debug!("has read a new list");
-                    relisted.send_replace(());
-                }
-            }
         })
         .map_ok(move |event| {
-            let changed = match event {
-                watcher::Event::Apply(object) | watcher::Event::Delete(object) => {
-                    vec![Arc::new(object)]
+            let ends_list = matches!(event, Event::InitDone);
+            let changed = write(event);
+            if ends_list {
+                tracing::debug!("has read a list");
+                if let Some(reading) = reading.take() {
+                    reading.send_modify(|unread| *unread -= 1);
                 }
-                watcher::Event::Init | watcher::Event::InitApply(_) => Vec::new(),
-                watcher::Event::InitDone => listed(),
-            };
-            stream::iter(changed).map(|object| Ok(Arc::unwrap_or_clone(object)))
+            }
+            stream::iter(changed).map(Ok)
         })
         .try_flatten()
         .boxed();
@@ -267,6 +316,7 @@ where
 #[cfg(test)]
 mod tests {
     use std::{
+        collections::BTreeSet,
         io,
         sync::{Mutex, PoisonError},
     };
@@ -308,6 +358,27 @@ mod tests {
             watches.clusters.next().await.unwrap().unwrap();
             assert_eq!(stores.clusters.len(), 2);
         }
+    }
+
+    #[test]
+    fn a_new_list_announces_the_workloads_that_differ_and_the_first_one_none() {
+        let (_store, writer) = reflector::store();
+        let mut write = after_first_list(write_changes::<Deployment>(writer));
+        let mut list = |listed: &[(&str, &str)]| {
+            write(Event::Init);
+            for (name, version) in listed {
+                let metadata =
+                    serde_json::json!({"name": name, "uid": name, "resourceVersion": version});
+                let object = serde_json::from_value(serde_json::json!({"metadata": metadata}));
+                assert_eq!(write(Event::InitApply(object.unwrap())), []);
+            }
+            let announced = write(Event::InitDone);
+            let names: BTreeSet<_> = announced.iter().map(Deployment::name_any).collect();
+            Vec::from_iter(names).join(" ")
+        };
+        assert_eq!(list(&[("same", "1"), ("edited", "2"), ("gone", "3")]), "");
+        let changed = list(&[("same", "1"), ("edited", "4"), ("new", "5")]);
+        assert_eq!(changed, "edited gone new");
     }
 
     #[tokio::test]

@@ -6,7 +6,6 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    net::SocketAddr,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -21,6 +20,8 @@ use cabloy_model::{
 };
 use cabloy_plan::PollResult;
 use jiff::Timestamp;
+
+use crate::poll_target::{ClusterKey, Target};
 
 /// Interval between two polls of an agent.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -46,20 +47,6 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Timeout after which a leader that has resigned no longer counts as the leader, even if no successor is known.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(7);
-
-/// Namespace and name of a resource.
-pub type ClusterKey = (String, String);
-
-/// Pod whose agent can be polled.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Target {
-    pub uid: String,
-    pub name: String,
-    pub cluster: ClusterKey,
-    /// Revision and readiness of the pod. The sample contains pods of each group.
-    pub group: (String, bool),
-    pub address: SocketAddr,
-}
 
 /// Polling state of an agent.
 struct PollState {
@@ -415,6 +402,8 @@ mod tests {
         problem::ProblemKind,
         reports::{agent_problem::Problem, agent_status::ElectionStatus},
     };
+
+    use std::net::SocketAddr;
 
     use super::*;
 
