@@ -75,6 +75,7 @@ const ADVICE: &[(&[Kind], &[AppKind], &str, &str)] = &[
     (&[Kind::AppUnhealthy], ALL, "app.healthPath", "/health"),
     (&[Kind::AppUnhealthy, Kind::PreloadMissing], FRAMEWORKS, "app", "{framework: generic}"),
     (&[Kind::PreloadMissing], FRAMEWORKS, "workloads[].nodeOptions", "--max-old-space-size=512"),
+    (&[Kind::NoRunner], WITH_COMMANDS, "startups[].target", "{http: {path: /migrate}}"),
     (&[Kind::OtherDatabase], FRAMEWORKS, "redis.roles.cache.move", "None"),
     (&[Kind::DatabaseIgnored], ALL, "redis",
         "{connections: {default: {secretRef: {name: a, keys: {url: url}}, db: 3}}}"),
