@@ -27,6 +27,16 @@ for (const [section, sources] of [
   });
 }
 
+test('the table of annotations has each request', () => {
+  const [list] = captures(read('crates/model/src/request.rs'), / ANNOTATIONS: .* = \[([^\]]*)\]/g);
+  const constants = read('crates/model/src/object_names.rs');
+  const accepted = captures(list, /(\w+)/g).flatMap(it => captures(constants, new RegExp(` ${it}: &str = "(.+)"`, 'g')));
+  const documented = captures(read('docs/reference/commands.md'), /^\| `(cabloy\.io\/[a-z-]+)`/gm);
+  const missing = accepted.filter(it => !documented.includes(it));
+  assert.ok(accepted.includes('cabloy.io/trigger'));
+  assert.deepEqual(missing, []);
+});
+
 // The agent's tests of the election and of moves log in with this ACL. This test also covers its other duties.
 test('the ACL allows each command that the code of the agent names', () => {
   const [acl, sinceRedis74] = blocks('docs/guides/redis.md').filter(it => it.code.includes('ACL SETUSER'));
