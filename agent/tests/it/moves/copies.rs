@@ -1,5 +1,6 @@
 //! Tests of copies of unusual keys, and from unusual servers.
 
+mod broken_links;
 mod memory;
 mod streams;
 
