@@ -22,6 +22,11 @@ use crate::roles::transfer::{RETENTION, millis};
 const WRITE_ORIGINALS_MARKER: &str =
     "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'PX', ARGV[1])";
 
+/// Deletes the record of `KEYS[2]`, and the key itself if the argument is 1. Both are one step: a record without its key
+/// would mean that the app has deleted the copy, so the same value would never be copied again.
+const DELETE_BIG_COPY: &str = "if ARGV[1] == '1' then redis.call('UNLINK', KEYS[2]) end
+redis.call('HDEL', KEYS[1], KEYS[2])";
+
 /// Keys that a pass has left without a copy. The other keys do not wait for them.
 #[derive(Default)]
 struct LeftOut {
@@ -280,10 +285,9 @@ impl Mover {
             for (key, recorded) in big {
                 // Delete the copy only if the app has not changed it. The copy was readable when it was made, so a copy
                 // that is unreadable now has changed.
-                if self.digest_if_readable(to, &key).await? == Some(recorded) {
-                    to.query::<()>(&command("UNLINK", &key)).await?;
-                }
-                to.query::<()>(&command("HDEL", (&records, key))).await?;
+                let is_unchanged = self.digest_if_readable(to, &key).await? == Some(recorded);
+                let mut delete = script(DELETE_BIG_COPY, &[records.as_bytes(), &key]);
+                to.query::<()>(delete.arg(is_unchanged)).await?;
             }
         }
         Ok(())
