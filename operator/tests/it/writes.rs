@@ -19,6 +19,11 @@ async fn writes_since(stage: &Stage, before: &Writes, names: &[&str]) -> Writes 
     writes
 }
 
+async fn statuses(stage: &Stage) -> Vec<String> {
+    let all = stage.list("cabloycluster").await;
+    all.iter().map(|one| one["status"].to_string()).collect()
+}
+
 async fn add_workload(stage: &Stage, name: &str) {
     let mut workload = deployment(name);
     workload["spec"]["replicas"] = json!(0);
@@ -63,9 +68,11 @@ async fn a_new_resource_costs_11_writes_and_a_restart_none() {
     stage.await_agent("deployment", "blog").await;
     stage.settle("blog").await;
     stage.operator.process.kill();
+    let written = statuses(&stage).await;
     let before = Writes::read(&client).await.unwrap();
     stage.operator = Operator::start(cluster, &stage.namespace, "1.0.0").await;
     let writes = writes_since(&stage, &before, &["shop", "blog"]).await;
+    assert_eq!(statuses(&stage).await, written);
     assert_eq!(writes, Writes::default());
 
     // The operator still finds an edit that it has not seen happen.

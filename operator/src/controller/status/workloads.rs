@@ -208,13 +208,16 @@ fn from_notice(reference: &WorkloadRef, notice: &WorkloadNotice) -> Option<Findi
     Some(Finding::new(kind, message))
 }
 
+/// Returns whether a workload neither has nor wants pods, so that there is nothing to wait for.
+fn has_no_pods(kind: WorkloadKind, live: &LiveWorkload) -> bool {
+    // Only the controller of a DaemonSet knows how many it wants.
+    kind != WorkloadKind::DaemonSet && live.replicas(kind) == 0 && live.progress(kind).total == 0
+}
+
 fn rollout(reference: &WorkloadRef, live: &LiveWorkload) -> Option<Finding> {
     let wanted = live.replicas(reference.kind);
     let progress = live.progress(reference.kind);
-    // Without pods there is nothing to wait for. Only the controller of a DaemonSet knows how many it wants.
-    let has_no_pods =
-        wanted == 0 && progress.total == 0 && reference.kind != WorkloadKind::DaemonSet;
-    if has_no_pods || live.is_rolled_out(reference.kind) {
+    if has_no_pods(reference.kind, live) || live.is_rolled_out(reference.kind) {
         return None;
     }
     let obstacle = obstacle(reference, live).map_or_default(|obstacle| message!["; ", obstacle]);
@@ -380,7 +383,8 @@ fn described_generation(
                 .any(|task| task.name == *name && task.revision == *revision)
         })
     });
-    (have_present_tasks && observed.has_present_revision(live)).then(|| live.generation())
+    let is_present = have_present_tasks && observed.has_present_revision(live);
+    (is_present || has_no_pods(reference.kind, live)).then(|| live.generation())
 }
 
 fn ready_without_agent(reference: &WorkloadRef, observed: &ObservedState) -> Option<i32> {
