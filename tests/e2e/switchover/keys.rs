@@ -26,6 +26,17 @@ async fn confirm_when_named(shop: &mut Shop, key: &str) -> Result<()> {
     shop.until("the commit", |shop| shop.open().is_none()).await
 }
 
+/// Asserts that the last switchover lists a key as incomplete. Its Event must warn without the key's name.
+fn assert_only_status_names(shop: &Shop, key: &str) {
+    let incomplete = shop.state().finished.pop().unwrap().commit.incomplete;
+    assert!(
+        incomplete.iter().any(|entry| entry.starts_with(key)),
+        "{incomplete:?}"
+    );
+    assert!(has_event(shop, "SwitchedOver", "could not take some keys"));
+    assert!(!has_event(shop, "SwitchedOver", key), "{:?}", shop.events);
+}
+
 #[tokio::test]
 async fn the_keys_of_another_environment_are_overwritten_only_after_a_confirmation() -> Result<()> {
     const COUNTER: &str = "default_shop:invoice-number";
@@ -239,7 +250,7 @@ async fn fields_keep_their_expiry_and_a_key_that_an_older_server_cannot_take_is_
         "default_shop:small (its fields no longer expire)",
         "default_shop:big (its fields no longer expire)",
     ] {
-        assert!(has_event(&shop, "SwitchedOver", text), "{:?}", shop.events);
+        assert_only_status_names(&shop, text);
     }
     assert_eq!(older.run::<u8>(&["XLEN", "default_shop:stream"]), 1);
 
@@ -297,7 +308,7 @@ async fn a_key_that_cannot_be_copied_stays_behind_only_after_a_confirmation() ->
     shop.stop_pod(0).await?;
 
     confirm_when_named(&mut shop, "default_shop:huge").await?;
-    assert!(has_event(&shop, "SwitchedOver", "huge (not copied"));
+    assert_only_status_names(&shop, "default_shop:huge (not copied");
     assert!(get(&new, "cache_shop:ann").is_some());
     assert_eq!(count(&new, "*:huge") + count(&new, "*:piece:*"), 0);
     assert_eq!(count(&old, "*:huge"), 1);
@@ -315,7 +326,7 @@ async fn a_changing_key_that_is_too_big_for_the_pause_stays_behind_after_a_confi
     let () = old.run(&["EVAL", fill, "0"]);
 
     confirm_when_named(&mut shop, "io_shop:big").await?;
-    assert!(has_event(&shop, "SwitchedOver", "io_shop:big (not copied"));
+    assert_only_status_names(&shop, "io_shop:big (not copied");
     assert!(!new.run::<bool>(&["HEXISTS", "io_shop:big", "more 1"]));
     assert!(get(&new, "io_shop:count").is_some());
     Ok(())
