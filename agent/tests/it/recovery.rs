@@ -166,6 +166,17 @@ async fn an_agent_recovers_its_calls_without_leading() {
     );
 }
 
+/// Kills the agent of pod `a`, and starts it again beside the same app.
+fn kill_and_restart(stage: &Stage, agent: Agent) -> Agent {
+    let app_port = agent.app_port();
+    agent.kill();
+    stage
+        .agent_again("a", app_port)
+        .revision("new")
+        .uid(UID)
+        .start()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gate_opens_after_a_task_that_the_former_process_started() {
     let stage = Stage::new(1);
@@ -179,13 +190,7 @@ async fn a_gate_opens_after_a_task_that_the_former_process_started() {
     stage.answer("/migrate", Answer::Hang);
     let agent = stage.agent("a").revision("new").uid(UID).start();
     let first = first_of(&stage, "/migrate").await;
-    let app_port = agent.app_port();
-    agent.kill();
-    let agent = stage
-        .agent_again("a", app_port)
-        .revision("new")
-        .uid(UID)
-        .start();
+    let agent = kill_and_restart(&stage, agent);
     agent.until_ready().await;
     let calls = stage.calls();
     let (begun, asked) = of_run(&calls, &first);
@@ -206,13 +211,7 @@ async fn a_migration_whose_agent_was_killed_is_blocked_at_once_until_a_person_ru
     stage.answer("/migrate", Answer::Hang);
     let agent = stage.agent("a").revision("new").uid(UID).start();
     first_of(&stage, "/migrate").await;
-    let app_port = agent.app_port();
-    agent.kill();
-    let agent = stage
-        .agent_again("a", app_port)
-        .revision("new")
-        .uid(UID)
-        .start();
+    let agent = kill_and_restart(&stage, agent);
     let task = task_is(&agent, StartupState::Failed, "may still migrate").await;
     assert!(task.is_blocked, "{task:?}");
     assert!(

@@ -26,8 +26,8 @@ use crate::poll_target::{ClusterKey, Target};
 /// Interval between two polls of an agent.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Interval between two polls of a follower in an idle resource, for each polled agent: 30 s with 10,000 agents. It
-/// counts only if it exceeds [`POLL_INTERVAL`].
+/// The followers of an idle resource are polled at this interval times the number of all polled agents. With 10,000
+/// agents, that is every 30 s. They are never polled more often than at [`POLL_INTERVAL`].
 const IDLE_INTERVAL_PER_AGENT: Duration = Duration::from_millis(3);
 
 /// Time without a change of its pods or answers after which a resource is idle.

@@ -63,7 +63,7 @@ fn an_open_run_continues_after_a_stop_and_its_success_does_not_end_the_stop() {
     end(&mut active, 2_200, OutcomeKind::Done);
     assert_eq!(drive(&mut active, 3_000), NOTHING);
     let status = active.status();
-    assert!(status.paused);
+    assert_eq!((status.paused, status.disabled), (true, false));
     assert_eq!(status.done, 1);
 }
 
